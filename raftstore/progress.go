@@ -58,6 +58,17 @@ func (s *Store) Leased(id uint64) (_ *metapb.Region, committed uint64) {
 	return v.Region, committed
 }
 
+// LeasedIn reports whether this store leads a region in a term and with the version of ref, and holds
+// its lease. No other store can then have acknowledged a write in the region's range since that term began.
+func (s *Store) LeasedIn(ref region.Ref, term uint64) bool {
+	m, err := s.locate(ref)
+	if err != nil {
+		return false
+	}
+	v := m.published.View()
+	return v.Term == term && v.Serves(ref) && s.leased(v) && m.published.View() == v
+}
+
 func (s *Store) leased(v *peer.View) bool {
 	now := s.now()
 	return v.MayRead(now) || v.Vouched(now, s.peerConfig.Lease, s.liveness.Stores())

@@ -31,6 +31,10 @@ type Write struct {
 	// region.StaleCommand unless it is proposed in exactly this term.
 	Term uint64
 
+	// Link, if it is set, makes the write conditional on the one before it in a region.Chain. Term
+	// must be set too.
+	Link region.Link
+
 	// Needed lets the write through while disks are low, but not critical (package diskguard),
 	// and while others are held back (package throttle).
 	Needed bool
@@ -77,6 +81,7 @@ func (s *Store) propose(ref region.Ref, w *Write, call *writeCall) (taken bool, 
 	call.propose = peer.Propose{
 		Ref:   ref,
 		Term:  w.Term,
+		Link:  w.Link,
 		Entry: apply.AppendWrite(make([]byte, 0, apply.EntryOverhead+size), &command),
 		Ops:   command.Len(),
 		Alone: len(w.Ranges) > 0 || w.ResetTime != 0,

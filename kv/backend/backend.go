@@ -91,6 +91,10 @@ type Write struct {
 	// term of the Snapshot the decision was read from (compare-and-swap).
 	Term uint64
 
+	// Link, if it is set, makes the write conditional on the one before it in a region.Chain. Term
+	// must be set too.
+	Link region.Link
+
 	// Needed admits the write when disks are almost full, up to a stricter limit. It is
 	// for writes that other requests wait for, such as the removal of a lock.
 	Needed bool

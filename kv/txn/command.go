@@ -19,6 +19,8 @@ type command struct {
 	keys   []percolator.Key     // sorted
 	decide func(d *draft) error // after an error nothing is written
 
+	appends bool // it belongs to an Appender
+
 	guard  *latch.Guard
 	flight *flight // nil unless the store has calculated a commit time or a reset time
 
@@ -89,10 +91,14 @@ func (kv *KV) decide(ctx context.Context, ref region.Ref, all commands) (_ *back
 
 	writing = make(commands, 0, len(all))
 	for _, c := range all {
-		if d.add(c) {
-			writing = append(writing, c)
-		} else {
+		if !d.add(c) {
 			c.release()
+			continue
+		}
+
+		writing = append(writing, c)
+		if !c.appends {
+			kv.appenders.noteWrite(ref.Region, c.keys)
 		}
 	}
 	return d.finish(), writing

@@ -176,6 +176,7 @@ func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, users engine.R
 		latched.Release()
 		return err
 	}
+	kv.appenders.endAll(ref.Region)
 	change := &backend.Write{Ranges: []engine.Range{{CF: engine.Write, From: from, To: to}}, ResetTime: resetTime, Term: term}
 	return request.Write(ctx, kv.backend, kv.env, ref, change, deletionGuard{f, latched})
 }

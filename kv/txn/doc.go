@@ -5,7 +5,8 @@
 // Start with KV. Every request names a region (region.Ref). A read takes a View. A write
 // (command.go) latches its keys, takes a view, lets package percolator decide for each key,
 // and writes once, in the term of that view. The keys stay latched until the write's
-// outcome is known, even if the caller has left. The writes of a Group share these steps.
+// outcome is known, even if the caller has left. The writes of a Group share these steps, and
+// those of an Appender need not wait for each other.
 //
 // Invariants:
 //

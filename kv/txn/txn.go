@@ -92,6 +92,8 @@ type KV struct {
 	steps   Steps
 	catalog func() *keyspace.Index
 
+	appenders appenders
+
 	beginScan func(from, to []byte, at, now uint64) (mvcc.DeletedRuns, func()) // may be nil
 	keepsHead func(key []byte) bool                                            // likewise
 	slowScans slowScans
@@ -145,6 +147,7 @@ func New(b backend.Backend, o Options) *KV {
 	kv.backend = announcing{b, kv.waits}
 	b.OnLead(kv.waits.OnLead)
 	b.OnLead(kv.settler.forget)
+	b.OnLead(func(region, _ uint64) { kv.appenders.endAll(region) })
 	return kv
 }
 

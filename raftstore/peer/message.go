@@ -18,6 +18,7 @@ type Msg interface{ peerMsg() }
 type Propose struct {
 	Ref   region.Ref
 	Term  uint64 // when not 0, rejected unless proposed in exactly this term
+	Link  region.Link
 	Entry []byte // of this write alone, in apply's encoding, made for Ref.Epoch.Version
 	Ops   int    // operations in it
 	Alone bool   // must not share an entry with other writes

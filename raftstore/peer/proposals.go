@@ -51,6 +51,7 @@ func (p *proposals) place(index, term uint64, commands []*Propose) {
 	replies, conditional := make([]apply.Reply, len(commands)), true
 	for i, c := range commands {
 		replies[i] = c.Reply
+		c.Link.Place()
 		conditional = conditional && c.Term != 0
 	}
 	p.placed = append(p.placed, placed{index, term, replies, conditional})

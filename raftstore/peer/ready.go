@@ -65,7 +65,7 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 // commands wait.
 func (p *Peer) proposeWaiting(out *Output) {
 	for len(p.proposals.waiting) > 0 && p.mayPropose(out.Stores) && !p.transferring() {
-		p.refuseOtherTerms(out)
+		p.refuseStale(out)
 		commands, bytes, ops := p.proposals.take(p.config.MergedEntryBytes, p.config.MergedEntryOps)
 		if len(commands) == 0 {
 			return
@@ -97,12 +97,14 @@ func (p *Peer) proposeWaiting(out *Output) {
 	}
 }
 
-// refuseOtherTerms rejects the waiting commands that are bound to another term.
-func (p *Peer) refuseOtherTerms(out *Output) {
+// refuseStale rejects the waiting commands that are bound to another term, or that would leave a gap
+// in their chain.
+func (p *Peer) refuseStale(out *Output) {
 	term := p.raft.Term()
 	kept := p.proposals.waiting[:0]
 	for _, c := range p.proposals.waiting {
-		if c.Term != 0 && c.Term != term {
+		follows := c.Link.IsNext() || slices.ContainsFunc(kept, func(w *Propose) bool { return c.Link.Follows(w.Link) })
+		if c.Term != 0 && c.Term != term || !follows {
 			out.Counters.Refused++
 			c.Reply.Answer(&region.StaleCommand{Region: p.region.Id, Term: c.Term})
 			continue

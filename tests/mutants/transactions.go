@@ -48,7 +48,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T13-latch-dropped", "a client that leaves releases the latches of its open write", "kv/request/write.go",
 		"if err := known.Wait(ctx); err != nil {\n", "if err := known.Wait(ctx); err != nil {\n\t\tguard.Release()\n"},
 	{"T27-refused-keeps", "a rejected command keeps its latches", "kv/txn/command.go",
-		"} else {\n\t\t\tc.release()", "} else if c.Err == nil {\n\t\t\tc.release()"},
+		"c.release()\n\t\t\tcontinue", "if c.Err == nil {\n\t\t\t\tc.release()\n\t\t\t}\n\t\t\tcontinue"},
 	{"T27-waiter-keeps", "a command that stops waiting keeps its place in the queues", "kv/latch/latch.go",
 		"\t\tg.Release()\n\t\treturn nil, err\n", "\t\treturn nil, err\n"},
 	{"latch-passes-on", "a command that stops waiting lets the next one in beside the holder", "kv/latch/latch.go",

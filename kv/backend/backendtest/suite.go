@@ -49,6 +49,7 @@ func Run(t *testing.T, open Open) {
 		{"a range deletion raises the reset time", (*suite).resetTimes},
 		{"a conditional delete spares a row that has changed", (*suite).unchanged},
 		{"a conditional write needs its term", (*suite).conditions},
+		{"a chain of writes has no gap", (*suite).chains},
 		{"requests that do not fit the region are refused", (*suite).refusals},
 		{"Submit calls back once", (*suite).callsBackOnce},
 		{"an ended context ends a call", (*suite).contexts},
@@ -205,6 +206,25 @@ func (s *suite) conditions() {
 	s.write(w)
 	w.Term++
 	require.ErrorAs(s, s.Backend.Write(s.ctx, ref, w), new(*region.StaleCommand))
+}
+
+func (s *suite) chains() {
+	chain, term := new(region.Chain), s.view(backend.Read{}).Term()
+	keys := []string{"c", "d", "e", "z", "f"} // z is outside the region
+	outcomes := make([]chan error, len(keys))
+	for i, key := range keys {
+		w := put(engine.Raw, key, "1")
+		w.Term, w.Link = term, region.Link{Chain: chain, Number: uint64(1 + i)}
+		outcomes[i] = make(chan error, 1)
+		s.Backend.Submit(ref, w, func(err error) { outcomes[i] <- err })
+	}
+
+	for _, applied := range outcomes[:3] {
+		require.NoError(s, <-applied)
+	}
+	require.ErrorAs(s, <-outcomes[3], new(*region.KeyNotInRegion))
+	require.ErrorAs(s, <-outcomes[4], new(*region.StaleCommand))
+	require.Equal(s, "absent", s.get(s.view(backend.Read{}), "f"))
 }
 
 func (s *suite) refusals() {

@@ -96,7 +96,7 @@ func (b *Backend) Write(ctx context.Context, ref region.Ref, w *backend.Write) e
 	if err := b.check(ref); err != nil {
 		return err
 	}
-	if w.Term != 0 && w.Term != b.term {
+	if w.Term != 0 && w.Term != b.term || !w.Link.IsNext() {
 		return &region.StaleCommand{Region: b.region.Id, Term: w.Term}
 	}
 	if err := b.checkKeys(w); err != nil {
@@ -111,6 +111,7 @@ func (b *Backend) Write(ctx context.Context, ref region.Ref, w *backend.Write) e
 			return errors.Wrap(err, "write")
 		}
 	}
+	w.Link.Place()
 	b.floor = max(b.floor, w.Floor)
 	b.reset = max(b.reset, w.ResetTime)
 	for _, r := range w.Ranges {

@@ -105,6 +105,6 @@ func (r replicated) OnLead(f func(region, term uint64)) { r.store.OnLead(f) }
 func changeOf(w *backend.Write) *raftstore.Write {
 	return &raftstore.Write{
 		Ops: w.Batch.Ops(), Ranges: w.Ranges, Unchanged: w.Unchanged, Floor: w.Floor, ResetTime: w.ResetTime,
-		Term: w.Term, Needed: w.Needed, Trace: w.Trace,
+		Term: w.Term, Link: w.Link, Needed: w.Needed, Trace: w.Trace,
 	}
 }
