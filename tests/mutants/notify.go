@@ -1,11 +1,11 @@
 package mutants
 
-const serverRoles = "cmd/flotilla/internal/serve/roles.go"
+const serverService = "cmd/flotilla/internal/serve/service.go"
 
 // Notify are the mutants of what the servers report to systemd.
 var Notify = []Mutant{
-	{"notify-ready-early", "a store is ready while it waits for the scheduler", serverRoles,
-		"notify(stateStarting)", "notify(stateStarting); notify(stateReady)"},
-	{"notify-ready-in-shutdown", "a server that drains reports that it runs", serverRoles,
-		"notify(stateStopping)", "notify(stateReady)"},
+	{"notify-ready-early", "a store is ready while it waits for the scheduler", serverService,
+		"report(stateStarting)", "report(stateStarting); report(stateReady)"},
+	{"notify-ready-in-shutdown", "a server that drains reports that it runs", serverService,
+		"report(stateStopping)", "report(stateReady)"},
 }
