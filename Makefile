@@ -201,7 +201,7 @@ reference: ## generate the pages in docs/reference from the code
 
 KVPROTO        = $(shell $(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto)
 KVPROTO_FILES  = $(basename $(notdir $(wildcard $(KVPROTO)/proto/*.proto))) eraftpb
-PROTO_FILES    = $(filter-out internal/pb/extpb/%,$(wildcard proto/*/*.proto internal/pb/*/*.proto etcd/*/*.proto))
+PROTO_FILES    = $(filter-out internal/pb/extpb/%,$(wildcard proto/*/*.proto internal/pb/*/*.proto))
 PROTO_IMPORTS  = -I . -I $(KVPROTO)/proto -I $(KVPROTO)/include
 PROTO_PACKAGES = $(foreach p,$(KVPROTO_FILES),$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
 	$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,$(p).proto=unused/$(p))

@@ -38,9 +38,9 @@ type PortConfig struct {
 	// Addr is the address on which the gateway serves HTTP, gRPC, metrics and health checks. Port 0
 	// picks a free port.
 	Addr string `toml:"addr"`
-	// AdvertiseAddr is the host:port at which other gateways reach this one, to forward etcd writes.
-	// Prometheus is given it too. The default is addr. If that is on all interfaces, the host is
-	// only-on-host, the machine's only IP address, or its name.
+	// AdvertiseAddr is the host:port under which the cluster lists the gateway, also for Prometheus.
+	// The default is addr. If that is on all interfaces, the host is only-on-host, the machine's only
+	// IP address, or its name.
 	AdvertiseAddr string `toml:"advertise-addr"`
 	// Insecure allows the gateway to listen without TLS on an address that other machines can reach.
 	Insecure bool `toml:"insecure"`
@@ -96,7 +96,7 @@ func (c *Config) Validate() error {
 	c.checkAddr(&bad, "server.addr", c.Server.Addr)
 	if addr := c.Server.AdvertiseAddr; addr != "" {
 		bad.When(!network.IsAddr(addr) || network.IsWildcard(addr) || strings.HasSuffix(addr, ":0"),
-			"server.advertise-addr", "%q is not a host:port that other gateways can dial", addr)
+			"server.advertise-addr", "%q is not a host:port that other machines can dial", addr)
 	}
 	bad.When(c.Server.DrainTimeout < 0, "server.graceful-shutdown-timeout", "%v is negative", time.Duration(c.Server.DrainTimeout))
 	bad.When(c.Gateway.MemoryLimit < leastMemory, "gateway.memory-limit", "%v is less than %v", c.Gateway.MemoryLimit, leastMemory)

@@ -113,9 +113,9 @@ func (s *Server) advertisedEtcd() map[string]string {
 	return addrs
 }
 
-// peerAddr returns the host:port that other gateways dial. It prefers an IP address to the machine's
+// advertisedAddr returns the host:port under which the cluster lists the gateway. It prefers an IP address to the machine's
 // name, because the name of a container usually cannot be resolved elsewhere.
-func (s *Server) peerAddr(o Options) string {
+func (s *Server) advertisedAddr(o Options) string {
 	if o.AdvertiseAddr != "" {
 		return o.AdvertiseAddr
 	}
@@ -151,10 +151,10 @@ func onlyIP(interfaces []net.Addr) string {
 }
 
 func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
-	s.clusterPorts = newClusterPorts(o, s.advertisedEtcd(), newNeighbours(ctx, s.peerAddr(o), o.Schedulers, s.links.admin))
+	s.clusterPorts = newClusterPorts(o, s.advertisedEtcd(), newNeighbours(ctx, s.advertisedAddr(o), o.Schedulers, s.links.admin))
 	s.etcd = etcdapi.Start(etcdapi.Options{
 		Endpoints: s.etcdPorts, Service: s.service, Catalog: s.service.Catalog(),
-		Scheduler: s.scheduler, Admin: s.links.admin, PeerAddr: s.peerAddr(o), Follow: s.clusterPorts.follow,
+		Scheduler: s.scheduler, Admin: s.links.admin, Follow: s.clusterPorts.follow, Sequencers: o.Sequencers,
 		Client: o.Client, TLS: o.TLS, Logger: s.log, Registry: m.registry, Idle: idleTimeout, Stall: o.Stall,
 		CacheBytes: int(o.Memory / 6), // a sixteenth of gateway.memory-limit
 	})

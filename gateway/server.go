@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/etcdapi"
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
@@ -41,6 +42,10 @@ type Options struct {
 	TLS        *security.TLS // for the port and towards the cluster
 	Logger     *slog.Logger
 	Registry   *prometheus.Registry // nil means a new one, with the metrics of the process
+
+	// Sequencers is for a process that also runs a store, whose sequencers the gateway then calls
+	// directly. It returns nil while that store is down.
+	Sequencers func() *etcdstore.Sequencers
 
 	Client         client.Options // for the clients of the cluster; Start adds the credentials
 	Memory         int64          // bytes of requests and responses in progress
@@ -77,7 +82,7 @@ type Server struct {
 
 	clusterPorts *clusterPorts
 
-	advertised string // the result of peerAddr
+	advertised string // the result of advertisedAddr
 	config     []byte // as in Options
 
 	checks  atomic.Pointer[[]probe.Check] // the conditions of readiness
@@ -113,7 +118,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		s.closePorts()
 		return nil, err
 	}
-	s.advertised, s.config = s.peerAddr(o), o.config
+	s.advertised, s.config = s.advertisedAddr(o), o.config
 	s.rpc = grpcapi.New(s.service, grpcapi.Options{Logger: s.log, Observe: m.observer("grpc"), Idle: idleTimeout, Stall: o.Stall})
 	s.web = &http.Server{
 		Handler:           s.withStatus(httpapi.New(s.service, httpapi.Options{Observe: m.observer("http"), ClientTimeout: o.Stall}), m.registry),

@@ -14,7 +14,6 @@ import (
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 	"github.com/flotillakv/flotilla/internal/probe"
-	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/security/guard"
 )
 
@@ -35,11 +34,6 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 	verdicts := s.statusRoutes(nil, verdict("ready", s.readiness), verdict("serving", s.serving))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if peerlink.Requested(r) {
-			s.etcd.ServePeer(w, r)
-			return
-		}
-
 		switch path := r.URL.Path; {
 		case r.TLS != nil && strings.HasPrefix(path, "/debug/pprof/"):
 			s.serveProfile(w, r, status)

@@ -124,16 +124,6 @@ groups:
           description: The keyspace {{ $labels.keyspace }} of {{ $labels.job }} has reached 90 % of its quota.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
 
-      - alert: FlotillaEtcdGatewaysDisconnected
-        expr: max by (job, keyspace) (flotilla_gateway_etcd_contested) == 1
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: The gateways of an etcd keyspace cannot reach each other.
-          description: The gateways of {{ $labels.job }} compete for the writes of the keyspace {{ $labels.keyspace }}, which makes them slow.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
-
   # One alert for each finding that is critical or a warning. A warning must outlast a restart of a
   # process. keep_firing_for bridges the time in which a new leader learns the state of the cluster.
   # Three also read the metrics of the processes. label_replace makes both sources one alert.

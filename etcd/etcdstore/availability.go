@@ -15,7 +15,8 @@ const (
 	// delayMemory is how long a slow round or commit makes leases last longer.
 	delayMemory = 5 * time.Second
 
-	// takeoverAllowance is the time in which gateways write the renewals that a broken link has held up.
+	// takeoverAllowance is the time in which gateways deliver the renewals that a broken link or a change of
+	// sequencer has held up.
 	takeoverAllowance = time.Second
 )
 
@@ -135,8 +136,8 @@ func (x *expiry) availableFor() time.Duration {
 	return x.now().Sub(x.recovered)
 }
 
-// adoptAvailability replaces the Store's own outages, such as its start, by those of the sequencer.
-// No lease would otherwise end while gateways keep restarting in turn.
+// adoptAvailability replaces the Store's own outages, such as its start, by those that the other side
+// of a subscription knows. No lease would otherwise end while the sequencer keeps changing.
 func (x *expiry) adoptAvailability(availableFor time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// A batch takes no further write after either limit. An entry of up to 1 MiB commits in one phase.
+// A batch takes no further write after either limit.
 const (
 	batchBytes = 768 << 10
 	batchTime  = 50 * time.Millisecond
@@ -18,22 +18,30 @@ const (
 type batch struct {
 	*state
 	entry *entry
+	last  *state // before the entry
 
 	// replaced has an element for each change of the write in progress: what the tail had for its row.
 	replaced []*change
 }
 
 func newBatch(last *state, start client.Timestamp) *batch {
-	b := &batch{state: last.clone(), entry: last.nextEntry(start)}
+	b := &batch{state: last.clone(), entry: last.nextEntry(start), last: last}
 	b.entry.previous = last.lastEntry.start
-	b.position, b.pending = b.entry.to, b.entry
+	b.position, b.pending = b.entry.to, append(slices.Clip(last.pending), b.entry)
 	return b
 }
 
-// committed returns the state after the entry, which must replace the one before it.
-func (b *batch) committed() *state {
-	b.entries, b.lastEntry, b.pending = append(b.entries, b.entry), b.entry, nil
-	return b.state
+func (b *batch) hasChanges() bool { return len(b.entry.changes) > 0 || b.compacted != b.last.compacted }
+
+// after returns the state that replaces the current one when the batch has committed.
+func (b *batch) after(current *state) *state {
+	if current == nil || current.lastEntry != b.last.lastEntry || !current.sharesBase(b.state) {
+		return current.followedBy(b.entry)
+	}
+
+	next := *b.state
+	next.entries, next.pending = append(current.entries, b.entry), nil
+	return &next
 }
 
 // nextEntry returns an entry without changes that follows the state.
@@ -58,7 +66,7 @@ func (b *batch) take(writes []*write) (taken int) {
 	}
 
 	b.entry.to, b.entry.compacted = b.position, b.compacted
-	b.size += b.entry.size
+	b.lastEntry, b.size = b.entry, b.size+b.entry.size
 	return taken
 }
 
@@ -67,11 +75,7 @@ func (b *batch) evaluate(w *write) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	w.err = w.ctx.Err()
-	if w.err == nil && !w.store.mayWrite(b.state, w.origin) { // the batch may have ended the term
-		w.err = errMoved
-	}
-	if w.err != nil {
+	if w.err = w.ctx.Err(); w.err != nil {
 		return
 	}
 

@@ -74,19 +74,6 @@ func (d *deadline) isOutrun(jump int64) bool {
 // hasReserve reports whether a stored deadline would cover a renewal at a time.
 func (l lease) hasReserve(clock int64) bool { return l.deadline > clock+1000*l.ttl }
 
-// count returns the number of leases with a reserve, which another term would prolong.
-func (t *deadlines) count() (reserved int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	for _, d := range t.leases {
-		if d.reserved {
-			reserved++
-		}
-	}
-	return reserved
-}
-
 // with calls use if the table has a deadline for a lease of a state, and returns its result.
 func (t *deadlines) with(st *state, l lease, use func(*deadline) bool) bool {
 	t.mu.Lock()

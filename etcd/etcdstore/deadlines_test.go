@@ -52,6 +52,19 @@ func (s *testStore) expireNow() {
 	require.NoError(s.t, s.expireLeases(s.t.Context(), nil))
 }
 
+// count returns the number of leases with a reserve.
+func (t *deadlines) count() (reserved int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for _, d := range t.leases {
+		if d.reserved {
+			reserved++
+		}
+	}
+	return reserved
+}
+
 // secondsLeft undoes the rounding of LeaseTimeToLive, and returns 0 for a lease that has ended.
 func (s *testStore) secondsLeft(id int64) int64 {
 	return must(s.LeaseTimeToLive(s.t.Context(), &pb.LeaseTimeToLiveRequest{ID: id})).TTL + 1
@@ -67,7 +80,6 @@ func TestWorkedExample(t *testing.T) {
 	before := a.latest().index
 	require.EqualValues(t, 10, a.renew(id))
 	require.Equal(t, before, a.latest().index)
-	a.skipNextRound()
 
 	clock.seconds.Store(9)
 	require.NoError(t, b.takeOver().inheritLeases(t.Context()))
@@ -78,7 +90,6 @@ func TestWorkedExample(t *testing.T) {
 
 	clock.seconds.Store(22)
 	a.expireNow()
-	require.EqualValues(t, 1, a.Stats().Conflicts)
 	require.Zero(t, a.deadlines.count())
 	require.EqualValues(t, 5, b.secondsLeft(id))
 

@@ -17,7 +17,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/testcluster"
 )
 
 func deleteAll() *pb.DeleteRangeRequest {
@@ -130,7 +129,7 @@ func TestADeletionFindsALeaseBeyondTheHead(t *testing.T) {
 }
 
 func TestOmittedValuesAreCompactedByGarbageCollection(t *testing.T) {
-	r := start(t, testcluster.GCLifeTime(10*time.Second)).load(10, 8, 100)
+	r := startWith(t, ClusterOptions{LifeTime: 10 * time.Second}).load(10, 8, 100)
 	s := r.manual()
 	s.thresholds.KeptDeletionBytes = 0
 	revision := must(s.DeleteRange(t.Context(), deleteAll())).Header.Revision
@@ -158,7 +157,7 @@ func TestADeletionInSteps(t *testing.T) {
 
 	// The keys are so long that the first step is too large as well.
 	const longKeys, longKeyBytes = 14_000, 2500
-	s := start(t, testcluster.OnDisk(testcluster.Pebble)).load(longKeys, longKeyBytes, 10).open()
+	s := startWith(t, ClusterOptions{OnDisk: true}).load(longKeys, longKeyBytes, 10).open()
 	err := errorOf(s.DeleteRange(t.Context(), deleteAll()))
 	require.ErrorContains(t, err, "flotilla keyspace deletions NAME --divide")
 	require.True(t, IsTooLarge(err))

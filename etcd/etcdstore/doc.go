@@ -1,6 +1,7 @@
 // Package etcdstore keeps etcd's data model in one keyspace: keys with revisions, their events, and
-// leases. It uses only the transactions of kv/client. Each gateway opens a [Store] on the keyspace.
-// FORMAT.md describes the rows, and ADRs 0055, 0063, 0066, 0082, 0084 and 0085 give the reasons.
+// leases. Its rows are ordinary transactional keys. Each gateway opens a [Store] on the keyspace, and so
+// does the store that leads its journal. FORMAT.md describes the rows, and ADRs 0055, 0063, 0066, 0082,
+// 0084, 0085 and 0096 give the reasons.
 //
 // # The journal
 //
@@ -17,9 +18,8 @@
 //
 //   - A round takes the waiting reads, and only then reads the journal at a new timestamp (round.go).
 //   - The writer evaluates the waiting writes in order on a copy of the state, with etcd's own
-//     evaluator, and commits their changes as the next entry (writer.go). After a conflict it runs a
-//     round, and evaluates them again. Writes fetch their rows before they queue (prefetch.go), and
-//     a busy writer pauses for further ones (gather.go).
+//     evaluator, and makes their changes the next entry (writer.go). Writes fetch their rows before they
+//     queue (prefetch.go), and a busy writer pauses for further ones (gather.go).
 //   - The sequencer pushes its entries.
 //
 // # Long ranges
@@ -37,17 +37,26 @@
 //
 // # The sequencer
 //
-// Any Store may write, but several at a time would waste most commits. So an entry names one Store as
-// the sequencer, which begins its term (term.go). The others subscribe to it, and forward their
-// writes (route.go). The sequencer needs no round before a commit. A Store that cannot reach it
-// writes by itself, and takes over (election.go). It does not wait for the locks that a dead sequencer
-// has left (locks.go).
+// Any Store may commit an entry in a transaction (commit.go), but several at a time would waste most
+// commits. So only the Store of the journal's leader writes, which is the sequencer (sequencers.go). The
+// gateways subscribe to it (subscriber_loop.go), and forward their writes (route.go).
+//
+// After a round, the sequencer opens an [Appender] on the end of the journal (replica.go). As long as
+// that lasts, nobody else has written there, and so:
+//
+//   - The writer evaluates each batch on the state after its last proposed entry, and does not wait for
+//     the commit (pipeline.go), nor for the scheduler (entry_times.go).
+//   - Raft's lease confirms a state for a read, instead of a round (confirm.go). A gateway in another
+//     process asks for that once for all its waiting reads (questions.go).
+//
+// After a rejection or another writer's commit, rounds and transactions serve the keyspace until the
+// next Appender is open. upgrade.go has what gateways do beside a store of 0.6.0.
 //
 // # Leases
 //
-// The sequencer keeps the true deadlines of leases in memory, on its monotonic clock, and ends the
-// leases by those (deadlines.go). A lease's row has a deadline too, for the next sequencer and for a
-// Store that writes by itself (expiry.go). That stored deadline is minutes too late.
+// A sequencer begins its term with an entry (term.go). It then keeps the true deadlines of leases in
+// memory, on its monotonic clock, and ends the leases by those (deadlines.go). A lease's row has a
+// deadline too, for the next sequencer (expiry.go). That stored deadline is minutes too late.
 // While this reserve lasts, a renewal writes nothing. Leases end later while renewals may be
 // delayed (availability.go).
 //
@@ -57,18 +66,18 @@
 //
 // # Invariants
 //
-//  1. Each position has one entry, which was evaluated on exactly the entries before it. Its
-//     transaction began when the journal had no entry that its writer lacked. Any other entry for
-//     that position has therefore committed after that start, and causes a write conflict. This holds
-//     whoever is the sequencer, and for gateways that know of none.
-//  2. A published state has only committed entries, but may lack the latest. So a response needs a
-//     round that began after the request arrived, or the commit of the request's own batch.
-//  3. A write is evaluated again, or sent to another gateway, only if it has certainly had no effect.
-//     A forwarded write takes effect only in a term of its receiver.
+//  1. Each position has one entry, which was evaluated on exactly the entries before it. A transaction
+//     began when the journal had no entry that its writer lacked, so any other entry for that position
+//     causes a write conflict. An Appender ends before such an entry, and its own commits have no gap.
+//  2. A published state has only committed entries, but may lack the latest. So a response needs the
+//     commit of the request's own batch, or a confirmation that began after the request arrived. The
+//     lease is one, because nobody can read an Appender's entry before the sequencer has published it.
+//  3. A write is evaluated again, or sent to another sequencer, only if it has certainly had no effect.
+//     A forwarded write takes effect only before the next sequencer has begun its term.
 //  4. A stored deadline is never earlier than a time that was promised to the holder. Backups,
 //     restores and other gateways can rely on it without asking the sequencer. Only a jump of the
 //     timestamps breaks this, until the sequencer has noticed the jump.
-//  5. A renewal in memory succeeds only after a round has shown that neither the lease nor the term
+//  5. A renewal in memory succeeds only after a confirmation has shown that neither the lease nor the term
 //     had ended when it arrived. The next sequencer counts the full time from its own beginning, which
 //     is later. Only an entry of the same term acts on a deadline in memory.
 //  6. Once a write has acted on a deadline in memory, the lease's next renewal is a write too. The
@@ -76,17 +85,17 @@
 //
 // # An example
 //
-// Gateway A is the sequencer, and B takes over while A is still alive. TestWorkedExample runs this.
+// Store A is the sequencer, and B takes over while A is still alive. TestWorkedExample runs this.
 //
 //	time  event                                         deadline: stored  in A  in B
 //	0     A grants a lease of 10 s, and puts its key              400     10
-//	8     A renews it after a round, and writes nothing           400     18
-//	9     B cannot reach A, and commits its own term              400     18    19
+//	8     A renews it, and writes nothing                         400     18
+//	9     B is elected, and commits its own term                  400     18    19
 //	17    B renews the lease                                      400     18    27
-//	22    A takes the lease for expired, and commits
-//	      its revocation. That conflicts with B's entry,
-//	      so A runs a round, and drops its deadlines.             400           27
-//	23    A renews the lease through the journal                  400.001       33
+//	22    A takes the lease for expired, but cannot
+//	      commit its revocation. It finds B's entry
+//	      in a round, and drops its deadlines.                    400           27
+//	23    a renewal goes through the journal                      400.001       33
 //	37    B has revoked the lease; a renewal in A fails
 //
 // B cannot know of the renewal at 8, so it assumes one at 9. If that happened again every few

@@ -46,6 +46,10 @@ var (
 		"restore it from a backup, or run flotilla keyspace restart-history"}
 	errStalled error = &failure{codes.Unavailable, "the keyspace's journal does not respond: see flotilla status"}
 
+	errNoSequencer error = &failure{codes.Unavailable,
+		"the store that leads the keyspace's journal does not take writes: see flotilla status, and the gateway's log"}
+	errUnknownCall error = &failure{codes.Unimplemented, "the store does not understand the gateway's call: upgrade the store"}
+
 	errForeignKeys error = &failure{codes.FailedPrecondition,
 		"the keyspace has keys that were not written through etcd's API: finish its restore, or use a new keyspace"}
 	errRestoring error = &failure{codes.FailedPrecondition,
@@ -71,7 +75,7 @@ var (
 	errHistoryMissing = fmt.Errorf("%w; if it has lost rows, run flotilla keyspace restart-history --force", errNoHistory)
 
 	errPanicked error = &failure{codes.Internal, "the request failed with an internal error: " +
-		"unless it is a transaction that changes a key twice, report this as a bug with the gateway's log"}
+		"unless it is a transaction that changes a key twice, report this as a bug with the gateway's log and the store's"}
 
 	errLongKey    error = &failure{codes.InvalidArgument, fmt.Sprintf("a key can be up to %d bytes", MaxKey)}
 	errLargeValue error = &failure{codes.InvalidArgument,

@@ -23,7 +23,7 @@ const (
 	// one, because it divides its entries, but no fold could then get past that entry.
 	MaxValue = 6<<20 - 1<<10
 
-	// serializableWait is how long a serializable read waits for a round.
+	// serializableWait is how long a serializable read waits for a confirmation.
 	serializableWait = 250 * time.Millisecond
 )
 
@@ -56,10 +56,10 @@ func WithLimit(ctx context.Context, limit int, tooLarge error) context.Context {
 // Its methods return no errors, because etcd's evaluator takes an error for a false comparison. They
 // call check instead, which unwinds the stack up to run.
 type evaluation struct {
-	store  *Store
-	ctx    context.Context
-	hold   func(total int) error // may be nil
-	origin *origin               // likewise
+	store     *Store
+	ctx       context.Context
+	hold      func(total int) error // may be nil
+	readLimit int                   // see withReadLimit
 
 	selections selections
 
@@ -80,22 +80,22 @@ type evaluation struct {
 }
 
 func (s *Store) newEvaluation(ctx context.Context) *evaluation {
-	return &evaluation{store: s, ctx: ctx, hold: holdOf(ctx), origin: originOfCall(ctx)}
+	return &evaluation{store: s, ctx: ctx, hold: holdOf(ctx), readLimit: readLimitOf(ctx)}
 }
 
-// serveRead evaluates a request on the state of a new round. It fetches the named rows meanwhile. A
-// serializable request settles for the last state if the round fails or takes long.
+// serveRead evaluates a request on a confirmed state. It fetches the named rows meanwhile. A
+// serializable request settles for the last state if the confirmation fails or takes long.
 func serveRead[R any](
 	ctx context.Context, s *Store, named namedRows, serializable bool, evaluate func(*evaluation) (R, error),
 ) (R, error) {
 	return serve(ctx, s, evaluate, func(e *evaluation, evaluate func(*evaluation) error) error {
-		round := s.joinRound()
+		latest := s.confirm()
 		named.ranges = nil // a read delays nobody with them
 		if err := e.prefetch(named); err != nil {
 			return err
 		}
 
-		st, err := s.awaitState(ctx, round, serializable)
+		st, err := s.awaitState(ctx, latest, serializable)
 		if err != nil {
 			return err
 		}
@@ -103,18 +103,18 @@ func serveRead[R any](
 	})
 }
 
-func (s *Store) awaitState(ctx context.Context, round *barrier, serializable bool) (*state, error) {
-	if serializable {
+func (s *Store) awaitState(ctx context.Context, latest confirmation, serializable bool) (*state, error) {
+	if serializable && latest.state == nil {
 		if s.Head().Err == nil {
 			brief, cancel := context.WithTimeout(ctx, serializableWait)
 			defer cancel()
-			_, _ = round.wait(brief)
+			_, _ = latest.wait(brief)
 		}
 		if st := s.current.Load(); st != nil {
 			return st, nil
 		}
 	}
-	return round.wait(ctx)
+	return latest.wait(ctx)
 }
 
 // serveWrite fetches the named rows, so that the writer need not wait for them, and then lets it
@@ -127,9 +127,6 @@ func serveWriteWith[R any](
 	ctx context.Context, s *Store, p priority, named namedRows, evaluate func(*evaluation) (R, error),
 ) (R, error) {
 	return serve(ctx, s, evaluate, func(e *evaluation, evaluate func(*evaluation) error) error {
-		if !s.hasRecentRound() {
-			s.roundDue.raise() // the writer will need one
-		}
 		if err := e.prefetch(named); err != nil {
 			return err
 		}
@@ -154,7 +151,7 @@ func serve[R any](
 	var response R
 	keep := func(e *evaluation) (err error) {
 		response, err = evaluate(e)
-		if o := e.origin; err == nil && o != nil && o.readLimit > 0 && e.read > o.readLimit {
+		if err == nil && e.readLimit > 0 && e.read > e.readLimit {
 			return overLimit(e.read)
 		}
 		return err
@@ -200,13 +197,14 @@ func (e *evaluation) run(st *state, b *batch, evaluate func(*evaluation) error) 
 		}
 	}()
 
-	committed := st.index
+	// The entries before a batch may be in flight.
+	committed, known := st.index, st.index
 	if b != nil {
-		committed = b.entry.from.index
+		committed, known = b.pending[0].from.index, b.entry.from.index
 	}
 
 	// A row that has changed since it was fetched is in the tail, unless the base has moved further.
-	if f := &e.fetched; f.history != st.base.history.id || f.index < st.base.folded.index || f.index > committed {
+	if f := &e.fetched; f.history != st.base.history.id || f.index < st.base.folded.index || f.index > known {
 		f.values, f.ranges, f.size = nil, nil, 0
 		f.history, f.index = st.base.history.id, committed
 	}
@@ -248,8 +246,8 @@ func (e *evaluation) fetch(rows [][]byte) {
 	}
 
 	var values [][]byte
-	check(e.readStore(missing[0], func(ctx context.Context) (err error) {
-		values, err = e.state.getBase(ctx, e.store.kv, missing)
+	check(e.readStore(missing[0], func() (err error) {
+		values, err = e.state.getBase(e.ctx, e.store.kv, missing)
 		return err
 	}))
 

@@ -66,17 +66,12 @@ func (x *expiry) takeEarliest() (deadline int64) {
 	return deadline
 }
 
-// expireLeases revokes the leases that are due. Stored deadlines are never early, so a gateway that
-// does not reach the sequencer acts on them too.
-func (s *Store) expireLeases(ctx context.Context, _ *state) (err error) {
-	if !s.mayWrite(s.current.Load(), ownClient) {
+// expireLeases revokes the leases that are due. Stored deadlines are never early, so a Store that
+// writes without the term acts on them too.
+func (s *Store) expireLeases(ctx context.Context, _ *state) error {
+	if !s.writesItself() {
 		return nil
 	}
-	defer func() {
-		if errors.As(err, new(*client.Unavailable)) {
-			s.readFailed.set(time.Now())
-		}
-	}()
 
 	s.probeLinks()
 	inMemory := s.expireInMemory(ctx)
@@ -173,7 +168,7 @@ func (s *Store) expire(ctx context.Context, l lease, isDue func(*evaluation, lea
 	var changed bool
 	ended, err := serveRevoke(ctx, s, l.id, func(e *evaluation) (bool, error) {
 		changed = e.lease(l.id) != l
-		if changed || l.live() && s.peers != nil && s.peers.mayMissRenewals() {
+		if changed || l.live() && s.mayMissRenewals() {
 			return false, nil
 		}
 		return isDue(e, l) && e.revoke(l), nil

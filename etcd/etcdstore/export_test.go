@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-
-	"github.com/flotillakv/flotilla/testcluster"
 )
 
 // exported describes what it receives, and calls atLease before the keys are read.
@@ -31,7 +29,7 @@ func (e *exported) AddKey(_ context.Context, kv *mvccpb.KeyValue) error {
 }
 
 func TestAnExportOutlastsCompactionAndGarbageCollection(t *testing.T) {
-	r := start(t, testcluster.GCLifeTime(10*time.Second))
+	r := startWith(t, ClusterOptions{LifeTime: 10 * time.Second})
 	s := r.manual()
 	must(s.LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: 600}))
 	s.put("k1", "folded")

@@ -57,7 +57,7 @@ func (f *folder) step(ctx context.Context, st *state) error {
 		return err
 	}
 
-	if unfolded := st.entriesAfter(present.folded); foldIsDue(unfolded) {
+	if unfolded := st.entriesAfter(present.folded); f.writesItself() && foldIsDue(unfolded) {
 		present, err = f.fold(ctx, tx, present, unfolded)
 	}
 	f.waiting = append(f.waiting, agingCheckpoint{present, time.Now()})

@@ -3,16 +3,17 @@ package etcdstore
 import (
 	"context"
 	"errors"
+	"strings"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// forwardedMethods has what a sequencer does for other gateways.
+// forwardedMethods has what a sequencer does for the gateways.
 var forwardedMethods = map[sequencerpb.Method]func(*Store, context.Context, []byte) (proto.Message, error){
 	sequencerpb.Method_PUT:          decoding((*Store).servePut),
 	sequencerpb.Method_DELETE_RANGE: decoding((*Store).serveDeleteRange),
@@ -42,7 +43,7 @@ func decoding[T any, Request message[T], Response proto.Message](
 	return func(s *Store, ctx context.Context, encoded []byte) (proto.Message, error) {
 		req := Request(new(T))
 		if proto.Unmarshal(encoded, req) != nil {
-			return nil, errDeclined
+			return nil, errUnknownCall
 		}
 		return serve(s, ctx, req)
 	}
@@ -53,22 +54,33 @@ type overLimit int
 
 func (overLimit) Error() string { return "the call has read more than its sender has allowed" }
 
-// serveForwarded carries out the call of another gateway.
-func (s *Store) serveForwarded(ctx context.Context, call *sequencerpb.Call, memory Admission) *sequencerpb.Result {
+type readLimitKey struct{}
+
+// withReadLimit returns a context whose calls fail with overLimit if they read more. 0 is no limit.
+func withReadLimit(ctx context.Context, limit int) context.Context {
+	return context.WithValue(ctx, readLimitKey{}, limit)
+}
+
+func readLimitOf(ctx context.Context) int {
+	limit, _ := ctx.Value(readLimitKey{}).(int)
+	return limit
+}
+
+// serveForwarded carries out a call that has come on a link.
+func (s *Store) serveForwarded(ctx context.Context, call *sequencerpb.Call, memory *admission) *sequencerpb.Result {
 	serve := forwardedMethods[call.Method]
-	if serve == nil || s.Head().Err != nil {
-		return resultOf(errDeclined)
+	if serve == nil {
+		return resultOf(errUnknownCall)
 	}
 
 	hold := func(total int) error {
-		if total > maxWriteBytes || !memory.TryHold(total) {
+		if !memory.tryHold(total) {
 			return errDeclined
 		}
 		return nil
 	}
-	ctx = withOrigin(WithHold(ctx, hold), &origin{forwarded: true, readLimit: int(call.ReadLimit)})
 
-	resp, err := serve(s, ctx, call.Request)
+	resp, err := serve(s, withReadLimit(WithHold(ctx, hold), int(call.ReadLimit)), call.Request)
 	if err != nil {
 		return resultOf(err)
 	}
@@ -80,23 +92,26 @@ func (s *Store) serveForwarded(ctx context.Context, call *sequencerpb.Call, memo
 	return &sequencerpb.Result{Outcome: sequencerpb.Outcome_SUCCEEDED, Response: encoded}
 }
 
-// resultOf passes on the errors that describe the request. Any other may be a fault of this gateway
-// alone, so the sender tries by itself if that is safe.
+// resultOf describes the error of a forwarded call.
 func resultOf(err error) *sequencerpb.Result {
-	if client.IsOutcomeUnknown(err) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+	read, isOverLimit := errors.AsType[overLimit](err)
+	switch {
+	case client.IsOutcomeUnknown(err), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return &sequencerpb.Result{Outcome: sequencerpb.Outcome_UNKNOWN}
-	}
-	if errors.Is(err, errMoved) {
+	case hasMoved(err):
 		return &sequencerpb.Result{Outcome: sequencerpb.Outcome_MOVED}
-	}
-	if read, is := errors.AsType[overLimit](err); is {
+	case err == errDeclined:
+		return &sequencerpb.Result{Outcome: sequencerpb.Outcome_DECLINED}
+	case isOverLimit:
 		return &sequencerpb.Result{Outcome: sequencerpb.Outcome_OVER_LIMIT, Read: int64(read)}
 	}
 
 	// A wrapped status is that of a store or a scheduler.
-	if own, is := err.(interface{ GRPCStatus() *status.Status }); is && own.GRPCStatus().Code() != codes.Unavailable {
+	if own, is := compactedIfCollected(err).(interface{ GRPCStatus() *status.Status }); is {
 		s := own.GRPCStatus()
 		return &sequencerpb.Result{Outcome: sequencerpb.Outcome_FAILED, Code: uint32(s.Code()), Message: s.Message()}
 	}
-	return &sequencerpb.Result{Outcome: sequencerpb.Outcome_DECLINED}
+
+	entry, _ := errcode.Of(err)
+	return &sequencerpb.Result{Outcome: sequencerpb.Outcome_FAILED, ErrorCode: entry.Code, Message: strings.ToValidUTF8(err.Error(), "")}
 }

@@ -23,14 +23,9 @@ func TestPausesBetweenCommits(t *testing.T) {
 			return time.Since(began)
 		}
 
-		require.Zero(t, pause(commit, 1, 1))
-		require.Equal(t, reaction, pause(commit, 3, 3))
-		require.Equal(t, 2*commit, pause(commit, 3, 2))
-
-		for range gatherRest - 1 {
-			require.Zero(t, pause(commit, 3, 3))
-		}
-		require.Equal(t, reaction, pause(commit, 3, 3))
+		require.Zero(t, pause(commit, manyCallers-1, manyCallers-1))
+		require.Equal(t, reaction, pause(commit, manyCallers, manyCallers))
+		require.Equal(t, 2*commit, pause(commit, manyCallers, manyCallers-1))
 
 		for range 2 {
 			require.Equal(t, maxGatherTime, pause(3*commit, manyCallers, 1))

@@ -17,7 +17,8 @@ type Head struct {
 
 	Summary Summary // nil unless the last compaction was automatic
 
-	// Err is set while rounds fail, or rounds or commits hang. In etcd's terms, there is no leader then.
+	// Err is set while rounds fail, rounds or commits hang, or no sequencer takes the writes. In etcd's
+	// terms, there is no leader then.
 	Err error
 
 	Changed <-chan struct{} // is closed when there is a different Head
@@ -45,14 +46,15 @@ func (s *Store) Head() Head {
 
 // Sync returns a head that includes every write that was acknowledged before the call, by any store.
 func (s *Store) Sync(ctx context.Context) (Head, error) {
-	_, err := s.joinRound().wait(ctx)
+	_, err := s.confirm().wait(ctx)
 	return s.Head(), err
 }
 
 // Follow makes the Store look every 20 ms for writes that nobody pushes to it, until stop is called.
 func (s *Store) Follow() (stop func()) {
-	s.followers.Add(1)
-	s.roundDue.raise()
+	if s.followers.Add(1) == 1 && !s.subscribed() {
+		s.roundDue.raise()
+	}
 	return sync.OnceFunc(func() { s.followers.Add(-1) })
 }
 
@@ -62,6 +64,9 @@ type loop int
 const (
 	roundLoop loop = iota
 	writerLoop
+	pipelineLoop
+	subscriptionLoop
+	sequencerLoop
 	loopCount
 )
 

@@ -17,16 +17,23 @@ func journalRow(p position) []byte { return rowKey(etcdrow.Journal, p.revision, 
 
 func putEntry(tx *client.Tx, e *entry) error { return putEncoded(tx, e.from, e.encode()) }
 
-// putEncoded writes an entry. The value of each row begins with the number of rows.
 func putEncoded(tx *client.Tx, from position, encoded []byte) error {
-	parts := slices.Collect(slices.Chunk(encoded, partBytes))
-	for i, part := range parts {
-		row := rowKey(etcdrow.Journal, from.revision, from.index, int64(i))
-		if err := tx.Put(row, rowValue(part, int64(len(parts)))); err != nil {
+	for _, row := range rowsOf(from, encoded) {
+		if err := tx.Put(row.Key, row.Value); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rowsOf returns the rows of an entry. The value of each begins with their number.
+func rowsOf(from position, encoded []byte) (rows []client.Pair) {
+	parts := slices.Collect(slices.Chunk(encoded, partBytes))
+	for i, part := range parts {
+		row := rowKey(etcdrow.Journal, from.revision, from.index, int64(i))
+		rows = append(rows, client.Pair{Key: row, Value: rowValue(part, int64(len(parts)))})
+	}
+	return rows
 }
 
 // journalReader reads the journal in the snapshot of a transaction.

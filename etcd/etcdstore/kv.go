@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 	"go.uber.org/zap"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 )
 
 // noLog is the evaluator's logger. Its messages would contain keys.

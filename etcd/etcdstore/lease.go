@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	etcdlease "go.etcd.io/etcd/server/v3/lease"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -135,7 +135,7 @@ func (s *Store) serveGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.
 	})
 
 	if err == nil && s.expiry.now().After(covered) {
-		if _, err := s.serveRenewals(withOrigin(ctx, nil), &sequencerpb.RenewRequest{Ids: []int64{id}}); err != nil {
+		if _, err := s.serveRenewals(withReadLimit(ctx, 0), &sequencerpb.RenewRequest{Ids: []int64{id}}); err != nil {
 			return nil, &client.OutcomeUnknown{Op: "grant the lease", Cause: err}
 		}
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/internal/workers"
 )
@@ -18,28 +18,25 @@ import (
 // idleWorkers is the number of goroutines that a link keeps, so that a call need not grow a new stack.
 const idleWorkers = 256
 
-var errBadSubscription = errors.New("the other gateway has too many subscriptions, or an invalid one")
+var errBadSubscription = errors.New("the gateway has too many subscriptions, or has repeated the number of one")
 
-// incomingLink comes from a gateway that has subscribed to Stores of this one.
+// incomingLink comes from a gateway that has subscribed to this store's sequencers.
 type incomingLink struct {
 	*peerlink.Link
-	peers       *Peers
+	sequencers  *Sequencers
 	calls       *workers.Pool
-	subscribers map[uint64]*subscriber // belongs to the goroutine that reads the link
+	subscribers map[uint64]*remoteSubscriber // belongs to the goroutine that reads the link
 	probe       linkProbe
 
 	mu      sync.Mutex
 	running map[uint64]context.CancelFunc // by the ids of the calls
 }
 
-// subscriber is the sequencer's end of a subscription.
-type subscriber struct {
-	member
+// remoteSubscriber is a subscriber at the other end of a link.
+type remoteSubscriber struct {
 	subscription uint64
 	link         *incomingLink
 	store        *Store
-	unfitUntil   time.Time
-	writes       atomic.Int64 // since the last decision about the placement
 }
 
 func (l *incomingLink) serve(conn io.ReadWriteCloser) error {
@@ -49,10 +46,6 @@ func (l *incomingLink) serve(conn io.ReadWriteCloser) error {
 	err := l.Run(conn, maxRequestMessage, l.handle)
 	for _, sub := range l.subscribers {
 		sub.store.removeSubscriber(sub)
-
-		// If the other gateway is still alive, it now takes over.
-		time.AfterFunc(routeWait, sub.store.roundDue.raise)
-		time.AfterFunc(takeoverAllowance, sub.store.roundDue.raise)
 	}
 	return err
 }
@@ -72,8 +65,10 @@ func (l *incomingLink) handle(message []byte) error {
 		l.probe.noteEcho()
 	case m.GetSubscribe() != nil:
 		return l.subscribe(m.Subscription, m.GetSubscribe())
-	case m.GetWritten() != nil && sub != nil:
-		sub.store.roundDue.raise()
+	case m.GetQuestion() != 0 && sub != nil:
+		sub.store.answer(sub, m.GetQuestion())
+	case m.GetLifeTimeMillis() != 0 && sub != nil:
+		sub.store.noteLifeTime(time.Duration(m.GetLifeTimeMillis()) * time.Millisecond)
 	case m.GetUnsubscribe() != nil && sub != nil:
 		sub.store.removeSubscriber(sub)
 		delete(l.subscribers, m.Subscription)
@@ -81,36 +76,41 @@ func (l *incomingLink) handle(message []byte) error {
 	return nil
 }
 
-// subscribe also accepts a subscription to a Store that is not the sequencer. That Store may not
-// have read the entry yet that names it.
-func (l *incomingLink) subscribe(id uint64, request *sequencerpb.Subscribe) error {
-	if l.subscribers[id] != nil || len(l.subscribers) >= maxSubscriptions || len(request.Addr) > maxAddr {
+func (l *incomingLink) subscribe(id uint64, request *sequencerpb.Subscribe) (err error) {
+	if l.subscribers[id] != nil || len(l.subscribers) >= maxSubscriptions {
 		return errBadSubscription
 	}
 
-	sub := &subscriber{
-		member: member{request.Id, request.Addr}, subscription: id, link: l, store: l.peers.store(request.Sequencer),
-	}
-	if request.Unfit {
-		sub.unfitUntil = time.Now().Add(settledTerm)
-	}
-	if sub.store == nil || !sub.store.addSubscriber(sub) {
-		sub.sendEnd()
+	sub := &remoteSubscriber{subscription: id, link: l}
+	if sub.store, err = l.sequencers.subscribe(request, sub); err != nil {
+		sub.end(err)
 		return nil
 	}
 
 	l.subscribers[id] = sub
 	accepted := &sequencerpb.Accepted{AvailableMillis: sub.store.expiry.availableFor().Milliseconds()}
 	l.Send(&sequencerpb.Response{Subscription: id, Kind: &sequencerpb.Response_Accepted{Accepted: accepted}})
-	sub.store.roundDue.raise()
 	return nil
 }
 
-func (sub *subscriber) sendEnd() {
-	sub.link.Send(&sequencerpb.Response{Subscription: sub.subscription, Kind: &sequencerpb.Response_Ended{}})
+// push leaves out the contents of an entry that would hold up the link.
+func (sub *remoteSubscriber) push(e *entry) {
+	m := &sequencerpb.Entry{Revision: e.from.revision, Index: e.from.index, Previous: uint64(e.previous)}
+	if e.size <= maxPushBytes && !sub.link.Congested() {
+		if e.encoded == nil {
+			e.encoded = e.encode()
+		}
+		m.Encoded = e.encoded
+	}
+	sub.link.Send(&sequencerpb.Response{Subscription: sub.subscription, Kind: &sequencerpb.Response_Entry{Entry: m}})
 }
 
-func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
+func (sub *remoteSubscriber) end(why error) {
+	ended := &sequencerpb.Response_Ended{Ended: &sequencerpb.End{Reason: strings.ToValidUTF8(why.Error(), "")}}
+	sub.link.Send(&sequencerpb.Response{Subscription: sub.subscription, Kind: ended})
+}
+
+func (l *incomingLink) startCall(sub *remoteSubscriber, call *sequencerpb.Call) {
 	response := func(result *sequencerpb.Result) *sequencerpb.Response {
 		result.Id = call.Id
 		return &sequencerpb.Response{Kind: &sequencerpb.Response_Result{Result: result}}
@@ -120,22 +120,21 @@ func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
 		return
 	}
 
-	admission := l.admit(sub.store, call)
-	if admission == nil {
-		l.Send(response(&sequencerpb.Result{Outcome: sequencerpb.Outcome_DECLINED}))
-		return
-	}
-
-	if !isRepeatable(call.Method) {
-		sub.writes.Add(1)
+	// Renewals have a limit of their own, so that a flood of writes cannot end leases.
+	var memory *admission
+	if call.Method != sequencerpb.Method_RENEW || len(call.Request) > unheldBytes || l.calls.Busy() >= maxWaitingWrites {
+		if memory = l.sequencers.memory.admit(sub.store, len(call.Request)); memory == nil {
+			l.Send(response(&sequencerpb.Result{Outcome: sequencerpb.Outcome_DECLINED}))
+			return
+		}
 	}
 
 	ctx := l.beginCall(call)
 	l.calls.Run(func() {
-		defer admission.End()
+		defer memory.end()
 		defer l.endCall(call.Id)
 
-		m := response(sub.store.serveForwarded(ctx, call, admission))
+		m := response(sub.store.serveForwarded(ctx, call, memory))
 		if call.Method == sequencerpb.Method_RENEW {
 			l.Send(m)
 		} else {
@@ -143,20 +142,6 @@ func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
 		}
 	})
 }
-
-// admit gives renewals a limit of their own, so that a flood of writes cannot end leases.
-func (l *incomingLink) admit(s *Store, call *sequencerpb.Call) Admission {
-	if call.Method == sequencerpb.Method_RENEW && len(call.Request) <= unheldBytes && l.calls.Busy() < maxWaitingWrites {
-		return noMemory{}
-	}
-	return l.peers.o.Admit(s.keyspace, len(call.Request))
-}
-
-// noMemory admits a call that holds none.
-type noMemory struct{}
-
-func (noMemory) TryHold(int) bool { return false }
-func (noMemory) End()             {}
 
 func (l *incomingLink) beginCall(call *sequencerpb.Call) (ctx context.Context) {
 	l.mu.Lock()

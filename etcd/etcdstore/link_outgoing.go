@@ -4,17 +4,16 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 )
 
-var errNotServed = errors.New("the gateway at its address has restarted, or cannot serve the keyspace")
-
-// outgoingLink leads to a gateway that sequences some of this one's keyspaces. It closes itself when
+// outgoingLink leads to a store that sequences some of the gateway's keyspaces. It closes itself when
 // it has neither subscriptions nor calls.
 type outgoingLink struct {
 	*peerlink.Link
@@ -37,18 +36,20 @@ type subscription struct {
 	store    *Store
 	link     *outgoingLink
 	accepted signal
+	lifeTime atomic.Int64 // as last sent, in milliseconds
+
+	questions questions
 
 	ctx context.Context
 	end context.CancelCauseFunc
 }
 
 // subscribe does not wait for the connection. The caller must close the result.
-func (p *Peers) subscribe(s *Store, t term) *subscription {
+func (p *Links) subscribe(s *Store, addr string, request *sequencerpb.Subscribe) *subscription {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	request := &sequencerpb.Subscribe{Sequencer: t.id, Id: s.id, Addr: p.o.Addr, Unfit: s.isUnfit()}
-	if l := p.outgoing[t.addr]; l != nil {
+	if l := p.outgoing[addr]; l != nil {
 		if sub := l.subscribe(s, request); sub != nil {
 			return sub
 		}
@@ -58,13 +59,13 @@ func (p *Peers) subscribe(s *Store, t term) *subscription {
 		Link:          peerlink.New(context.Background()),
 		subscriptions: make(map[uint64]*subscription), calls: make(map[uint64]pendingCall),
 	}
-	p.outgoing[t.addr] = l
+	p.outgoing[addr] = l
 	sub := l.subscribe(s, request)
-	go p.runOutgoing(l, t.addr)
+	go p.runOutgoing(l, addr)
 	return sub
 }
 
-func (p *Peers) runOutgoing(l *outgoingLink, addr string) {
+func (p *Links) runOutgoing(l *outgoingLink, addr string) {
 	// Closing a broken connection can take seconds, and the calls must not wait for that.
 	context.AfterFunc(l.Context(), func() { l.abandon(func(pendingCall) bool { return true }) })
 
@@ -94,6 +95,7 @@ func (l *outgoingLink) subscribe(s *Store, request *sequencerpb.Subscribe) *subs
 	l.lastID++
 	sub := &subscription{id: l.lastID, store: s, link: l, accepted: make(signal, 1)}
 	sub.ctx, sub.end = context.WithCancelCause(l.Context())
+	sub.lifeTime.Store(request.LifeTimeMillis)
 	l.subscriptions[sub.id] = sub
 	l.Send(&sequencerpb.Request{Subscription: sub.id, Kind: &sequencerpb.Request_Subscribe{Subscribe: request}})
 	return sub
@@ -119,11 +121,13 @@ func (l *outgoingLink) handle(message []byte) error {
 	case sub == nil:
 	case m.GetEntry() != nil:
 		sub.store.receiveEntry(m.GetEntry())
+	case m.GetAnswer() != nil:
+		sub.receiveAnswer(m.GetAnswer())
 	case m.GetAccepted() != nil:
 		sub.store.expiry.adoptAvailability(time.Duration(m.GetAccepted().AvailableMillis) * time.Millisecond)
 		sub.accepted.raise()
 	case m.GetEnded() != nil:
-		sub.end(errNotServed)
+		sub.end(errors.New(m.GetEnded().Reason))
 	}
 	return nil
 }
@@ -197,6 +201,7 @@ func (sub *subscription) call(ctx context.Context, call *sequencerpb.Call) (*seq
 func (sub *subscription) close() {
 	l := sub.link
 	sub.end(nil)
+	sub.questions.giveUp()
 	l.Send(&sequencerpb.Request{Subscription: sub.id, Kind: &sequencerpb.Request_Unsubscribe{}})
 
 	l.mu.Lock()
@@ -207,9 +212,4 @@ func (sub *subscription) close() {
 
 func (sub *subscription) abandonWrites() {
 	sub.link.abandon(func(c pendingCall) bool { return c.via == sub })
-}
-
-// announceEntry tells the sequencer, and through it the other gateways, to read the journal.
-func (sub *subscription) announceEntry() {
-	sub.link.Send(&sequencerpb.Request{Subscription: sub.id, Kind: &sequencerpb.Request_Written{}})
 }

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 )
 
@@ -46,6 +46,8 @@ func (p *linkProbe) noteEcho() {
 // probeLinks lets leases last longer while the link of a subscriber is slow.
 func (s *Store) probeLinks() {
 	for _, sub := range s.listSubscribers() {
-		s.expiry.noteWait(sub.link.probe.measure(sub.link.Link))
+		if sub, isRemote := sub.(*remoteSubscriber); isRemote {
+			s.expiry.noteWait(sub.link.probe.measure(sub.link.Link))
+		}
 	}
 }

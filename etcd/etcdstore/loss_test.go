@@ -114,7 +114,14 @@ func TestEntryBeginsAfterACommitAheadOfTheScheduler(t *testing.T) {
 	enqueue(s, loop, create("k", "v"))()
 
 	loop.committedAt = client.TimestampOf(must(s.kv.Now(t.Context())).Time().Add(maxCommitLead))
-	require.GreaterOrEqual(t, must(loop.beginAfter(t.Context(), s.current.Load())).StartTS(), loop.committedAt)
+	ahead := loop.committedAt
+	require.GreaterOrEqual(t, must(loop.startAt(t.Context(), ahead)), ahead)
+	require.GreaterOrEqual(t, must(s.kv.Now(t.Context())), ahead)
+
+	loop.committedAt = client.TimestampOf(must(s.kv.Now(t.Context())).Time().Add(maxCommitLead))
+	ahead = loop.committedAt
+	enqueue(s, loop, create("next", "v"))()
+	require.GreaterOrEqual(t, s.current.Load().lastEntry.start, ahead)
 }
 
 func TestLossOfALargeEntryIsNoticedAfterAPause(t *testing.T) {

@@ -25,8 +25,8 @@ func (e *evaluation) getAt(row []byte, revision int64) []byte {
 		}
 	}
 	if isOmitted(value) {
-		check(e.readStore(row, func(ctx context.Context) (err error) {
-			value, err = st.rewind(max(revision, folded)).get(ctx, e.store.kv, row)
+		check(e.readStore(row, func() (err error) {
+			value, err = st.rewind(max(revision, folded)).get(e.ctx, e.store.kv, row)
 			return err
 		}))
 	}
@@ -34,8 +34,8 @@ func (e *evaluation) getAt(row []byte, revision int64) []byte {
 		return value
 	}
 
-	check(e.readStore(rowKey(etcdrow.Journal), func(ctx context.Context) (err error) {
-		value, err = e.store.getFolded(ctx, st, row, revision)
+	check(e.readStore(rowKey(etcdrow.Journal), func() (err error) {
+		value, err = e.store.getFolded(e.ctx, st, row, revision)
 		return compactedIfCollected(err)
 	}))
 	return value

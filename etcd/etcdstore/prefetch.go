@@ -2,9 +2,7 @@ package etcdstore
 
 import (
 	"bytes"
-	"context"
 	"slices"
-	"time"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -20,9 +18,6 @@ const (
 	// A write fetches its first ranges in advance, unless they are larger than this.
 	fetchRanges     = 8
 	fetchRangeBytes = 256 << 10
-
-	// forwardedReadTimeout is how long a sequencer waits for the rows of another gateway's call.
-	forwardedReadTimeout = 2 * time.Second
 )
 
 // namedRows collects the rows that a request may read.
@@ -91,32 +86,12 @@ func (e *evaluation) fetchInGroups(rows [][]byte) {
 	}
 }
 
-// readStore runs a read that begins at a row. Rounds do not notice if that row's region is down, or
-// if this gateway cannot reach its leader.
-func (e *evaluation) readStore(row []byte, read func(context.Context) error) error {
+// readStore runs a read that begins at a row. Rounds do not notice if that row's region is down.
+func (e *evaluation) readStore(row []byte, read func() error) error {
 	if row[0] == etcdrow.Lease {
 		defer e.store.expiry.watchRead()()
 	}
-
-	ctx, began := e.ctx, time.Now()
-	forwarded := e.origin != nil && e.origin.forwarded
-	if forwarded {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, forwardedReadTimeout)
-		defer cancel()
-	}
-
-	err := read(ctx)
-	if err == nil || time.Since(began) < forwardedReadTimeout || !forwarded && e.batch == nil {
-		return err
-	}
-
-	// The read has held up the clients of other gateways.
-	e.store.readFailed.set(time.Now())
-	if forwarded {
-		return errDeclined
-	}
-	return err
+	return read()
 }
 
 // fetchRange keeps the rows of a range until the request ends, if they are few.
@@ -126,8 +101,8 @@ func (e *evaluation) fetchRange(r rowRange) {
 	}
 
 	f, size := fetchedRange{rowRange: r}, 0
-	check(e.readStore(r.from, func(ctx context.Context) error {
-		return e.state.scan(ctx, e.store.kv, client.Scan{From: r.from, To: r.to}, func(row, value []byte) (more bool) {
+	check(e.readStore(r.from, func() error {
+		return e.state.scan(e.ctx, e.store.kv, client.Scan{From: r.from, To: r.to}, func(row, value []byte) (more bool) {
 			f.rows = append(f.rows, client.Pair{Key: row, Value: value})
 			size += rowOverhead + len(row) + len(value)
 			return size <= fetchRangeBytes
@@ -156,9 +131,7 @@ func (e *evaluation) scan(st *state, r client.Scan, visit func(row, value []byte
 	part := rowRange{r.From, r.To}
 	f := e.fetchedRange(part)
 	if f == nil || st != e.state {
-		return e.readStore(r.From, func(ctx context.Context) error {
-			return st.scan(ctx, e.store.kv, r, visit)
-		})
+		return e.readStore(r.From, func() error { return st.scan(e.ctx, e.store.kv, r, visit) })
 	}
 
 	return st.overlay(r, visit, func(visit func(row, value []byte) bool) error {

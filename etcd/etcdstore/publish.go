@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -19,10 +19,13 @@ const (
 // publisher orders the changes of a Store's state. Committed entries come from its writer, from its
 // rounds and from the sequencer, often from two of them. Its mutex is never held during a request.
 type publisher struct {
-	mu          sync.Mutex
-	published   *state   // kept during an outage, to detect a journal that has gone back
-	early       []*entry // pushed entries that follow a gap
-	subscribers []*subscriber
+	mu        sync.Mutex
+	published *state   // kept during an outage, to detect a journal that has gone back
+	early     []*entry // pushed entries that follow a gap
+
+	subscribers []subscriber
+	lastLeft    time.Time
+	informed    bool // a subscriber has reported its outages
 }
 
 // lastPublished returns the latest state, also if the keyspace cannot be served.
@@ -62,7 +65,6 @@ func (s *Store) publish(last, st *state) {
 
 	if t := st.term(); last == nil || t != last.term() {
 		s.termBegan.set(time.Now().Add(-max(st.base.at.Time().Sub(t.began.Time()), 0)))
-		defer s.roundDue.raise() // their interval depends on the term
 		defer s.expiryDue.raise()
 		defer s.termChanged.raise()
 	}
@@ -83,32 +85,32 @@ func (s *Store) publish(last, st *state) {
 
 // push sends entries to the subscribers. It precedes the results of their writes on each link.
 func (s *Store) push(entries []*entry) {
-	for _, e := range entries {
-		encoded := e.encoded
-		e.encoded = nil
-		if encoded == nil && len(s.publisher.subscribers) > 0 && e.size <= maxPushBytes {
-			encoded = e.encode()
-		}
+	if s.links != nil {
+		return // its entries may belong to a sequencer in the same process
+	}
 
+	for _, e := range entries {
 		for _, sub := range s.publisher.subscribers {
-			m := &sequencerpb.Entry{Revision: e.from.revision, Index: e.from.index, Previous: uint64(e.previous)}
-			if e.size <= maxPushBytes && !sub.link.Congested() {
-				m.Encoded = encoded
-			}
-			sub.link.Send(&sequencerpb.Response{Subscription: sub.subscription, Kind: &sequencerpb.Response_Entry{Entry: m}})
+			sub.push(e)
 		}
+		e.encoded = nil
 	}
 }
 
-// receiveEntry applies a pushed entry. If that does not continue the state, a round finds out why.
+// receiveEntry applies an entry that was pushed on a link.
 func (s *Store) receiveEntry(m *sequencerpb.Entry) {
 	e, err := decodeEntry(position{m.Revision, m.Index}, m.Encoded)
 	if err != nil {
 		s.roundDue.raise()
 		return
 	}
-	e.previous = client.Timestamp(m.Previous)
 
+	e.previous = client.Timestamp(m.Previous)
+	s.receive(e)
+}
+
+// receive applies a pushed entry. If that does not continue the state, a round finds out why.
+func (s *Store) receive(e *entry) {
 	// The entry waits for that round. Otherwise each round would end with a new gap under load.
 	st := s.update(func(st *state) *state {
 		p := &s.publisher
@@ -120,50 +122,4 @@ func (s *Store) receiveEntry(m *sequencerpb.Entry) {
 	if st == nil || st.index < e.to.index || st.base.history.id != e.history {
 		s.roundDue.raise()
 	}
-}
-
-// addSubscriber returns false while the Store cannot serve the keyspace.
-func (s *Store) addSubscriber(sub *subscriber) bool {
-	p := &s.publisher
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	if s.Head().Err != nil {
-		return false
-	}
-	p.subscribers = append(p.subscribers, sub)
-	return true
-}
-
-func (s *Store) removeSubscriber(sub *subscriber) {
-	p := &s.publisher
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.subscribers = slices.DeleteFunc(p.subscribers, func(other *subscriber) bool { return other == sub })
-}
-
-func (s *Store) listSubscribers() []*subscriber {
-	p := &s.publisher
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Clone(p.subscribers)
-}
-
-// report records whether one of the Store's loops works. If it does not, the subscribers get their
-// waiting writes back and may take over, because the fault may be this gateway's alone.
-func (s *Store) report(l loop, err error) {
-	s.head.setError(l, err)
-	if err == nil {
-		return
-	}
-
-	p := &s.publisher
-	p.mu.Lock()
-	for _, sub := range p.subscribers {
-		sub.sendEnd()
-	}
-	p.subscribers = nil
-	p.mu.Unlock()
-
-	s.queue.reject(errDeclined, func(w *write) bool { return w.origin != nil && w.origin.forwarded })
 }

@@ -27,7 +27,7 @@ type queue struct {
 	mu     sync.Mutex
 	reads  *barrier // nil if no read waits
 	writes [priorities][]*write
-	closed bool
+	closed error
 
 	expected int
 	gathered signal // raised when so many writes wait
@@ -36,12 +36,14 @@ type queue struct {
 	urgentLeft, yielded bool
 }
 
-// barrier is shared by the reads that wait for one round.
+// barrier is shared by the reads that wait for one round, or for one answer of the sequencer.
 type barrier struct {
 	done  chan struct{}
 	state *state
 	err   error
 }
+
+func newBarrier() *barrier { return &barrier{done: make(chan struct{})} }
 
 func (b *barrier) release(st *state, err error) {
 	if b != nil {
@@ -90,7 +92,7 @@ func (s *Store) joinRound() *barrier {
 	defer q.mu.Unlock()
 
 	if q.reads == nil {
-		q.reads = &barrier{done: make(chan struct{})}
+		q.reads = newBarrier()
 		s.roundDue.raise()
 	}
 	return q.reads
@@ -123,8 +125,8 @@ func (q *queue) add(w *write) error {
 	defer q.mu.Unlock()
 
 	switch {
-	case q.closed:
-		return rpctypes.ErrGRPCStopped
+	case q.closed != nil:
+		return q.closed
 	case len(q.writes[w.priority]) >= maxWaitingWrites:
 		return rpctypes.ErrGRPCRequestTooManyRequests
 	}
@@ -153,7 +155,9 @@ func (q *queue) takeReads() (reads *barrier) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	reads, q.reads = q.reads, nil
+	if q.closed == nil {
+		reads, q.reads = q.reads, nil
+	}
 	return reads
 }
 
@@ -207,6 +211,11 @@ func (q *queue) putBack(writes []*write) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
+	if q.closed != nil {
+		finishWrites(writes, q.closed)
+		return
+	}
+
 	q.urgentLeft = writes[0].priority == urgent
 	writes = slices.Concat(writes, q.writes[urgent], q.writes[ordinary])
 	clear(q.writes[:])
@@ -234,19 +243,25 @@ func (q *queue) reject(err error, selected func(*write) bool) {
 	}
 }
 
-// close fails all present and future requests. The loops must have ended.
-func (q *queue) close() {
+// close fails the requests that wait, and all that arrive or come back later.
+func (q *queue) close(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.closed {
+	if q.closed != nil {
 		return
 	}
 
 	if q.reads == nil {
-		q.reads = &barrier{done: make(chan struct{})}
+		q.reads = newBarrier()
 	}
-	q.reads.release(nil, rpctypes.ErrGRPCStopped)
-	finishWrites(slices.Concat(q.writes[:]...), rpctypes.ErrGRPCStopped)
+	q.reads.release(nil, err)
+	finishWrites(slices.Concat(q.writes[:]...), err)
 	clear(q.writes[:])
-	q.closed = true
+	q.closed = err
+}
+
+func (q *queue) isClosed() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.closed != nil
 }

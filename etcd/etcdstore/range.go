@@ -45,8 +45,8 @@ func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
 	revision = e.checkRevision(revision)
 	at := e.state
 	if revision != at.revision {
-		check(e.readStore(rowKey(etcdrow.Journal), func(ctx context.Context) (err error) {
-			at, err = e.store.stateAt(ctx, e.state, revision)
+		check(e.readStore(rowKey(etcdrow.Journal), func() (err error) {
+			at, err = e.store.stateAt(e.ctx, e.state, revision)
 			return err
 		}))
 	}
@@ -166,8 +166,8 @@ func (r keyReader) countRows(from, to []byte) (n int) {
 		return n
 	}
 
-	r.checkRead(r.readStore(from, func(ctx context.Context) (err error) {
-		n, err = counter{r.store, r.at, r.state.counts}.count(ctx, from, to)
+	r.checkRead(r.readStore(from, func() (err error) {
+		n, err = counter{r.store, r.at, r.state.counts}.count(r.ctx, from, to)
 		return err
 	}))
 	return n

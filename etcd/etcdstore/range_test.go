@@ -12,7 +12,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
-	"github.com/flotillakv/flotilla/testcluster"
 )
 
 // fill puts keys in one revision.
@@ -173,7 +172,7 @@ func TestKeysOnlyReceivesNoValues(t *testing.T) {
 }
 
 func TestOldGetDoesNotLoadTheWritesAroundIt(t *testing.T) {
-	r := start(t, testcluster.GCLifeTime(time.Hour))
+	r := startWith(t, ClusterOptions{LifeTime: time.Hour})
 	s := r.manual()
 	for _, key := range []string{"same", "next", "soon", "later", "deleted"} {
 		s.put(key, "old")
@@ -204,7 +203,7 @@ func TestOldGetDoesNotLoadTheWritesAroundIt(t *testing.T) {
 }
 
 func TestOldGetDoesNotTrustALateFold(t *testing.T) {
-	r := start(t, testcluster.GCLifeTime(time.Hour))
+	r := startWith(t, ClusterOptions{LifeTime: time.Hour})
 	s := r.manual()
 	s.put("k", "older")
 	s.foldAll()
@@ -238,7 +237,7 @@ func TestEmptyEndMeansOneKey(t *testing.T) {
 }
 
 func TestOldRevisionsAreCompactedBeforeTheyAreCollected(t *testing.T) {
-	r := start(t, testcluster.GCLifeTime(time.Hour))
+	r := startWith(t, ClusterOptions{LifeTime: time.Hour})
 	s := r.manual()
 	s.lifeTime = func() time.Duration { return time.Hour }
 

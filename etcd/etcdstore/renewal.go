@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 )
 
 // maxRenewals is the number of leases in one write, or in one call of the sequencer. Such a call is
@@ -31,6 +31,11 @@ func (s *Store) RenewLeases(ctx context.Context, ids []int64) (r Renewed, _ erro
 		return r, err
 	}
 	defer s.renewing.Release(weight)
+
+	// The next sequencer must learn that these renewals have had to wait.
+	if s.links != nil {
+		defer func(began time.Time) { s.expiry.noteWait(time.Since(began)) }(time.Now())
+	}
 
 	groups := slices.Collect(slices.Chunk(distinct, maxRenewals))
 	responses := make([]*sequencerpb.RenewResponse, len(groups))
@@ -94,7 +99,7 @@ func (s *Store) serveRenewals(ctx context.Context, req *sequencerpb.RenewRequest
 	return r.response, err
 }
 
-// renewInMemory returns the renewals that need a write. Its round proves that neither the lease nor
+// renewInMemory returns the renewals that need a write. Its confirmation proves that neither the lease nor
 // the term had ended when the request arrived. A later sequencer therefore counts from a later time.
 func (s *Store) renewInMemory(ctx context.Context, r *renewals) ([]int, error) {
 	return serveRead(ctx, s, r.rows(), false, func(e *evaluation) (rest []int, _ error) {

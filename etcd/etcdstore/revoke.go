@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -32,9 +32,7 @@ func (s *Store) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*p
 }
 
 func (s *Store) serveLeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	if o := originOfCall(ctx); o != nil { // the response has none of the keys that it reads
-		ctx = withOrigin(ctx, &origin{forwarded: o.forwarded})
-	}
+	ctx = withReadLimit(ctx, 0) // the response has none of the keys that it reads
 
 	for begun := false; ; begun = true {
 		resp, err := serveRevoke(ctx, s, req.ID, func(e *evaluation) (*pb.LeaseRevokeResponse, error) {
@@ -54,7 +52,6 @@ func (s *Store) serveLeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest
 		if err != nil || resp != nil {
 			return resp, err
 		}
-		ctx = withOrigin(ctx, nil) // the call has had an effect, so it can no longer move
 	}
 }
 

@@ -22,24 +22,45 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
-	"github.com/flotillakv/flotilla/testcluster"
 )
 
 // testCacheBytes holds about 20 small rows, so that tests both find and miss them.
 const testCacheBytes = 4 << 10
 
+// Cluster is a part of testcluster.Cluster.
+type Cluster interface {
+	Endpoint() string
+	Keyspace(name string) *client.Client
+	SplitTxn(keys ...[]byte)
+	Advance(time.Duration)
+	RunGC() client.Timestamp
+	KillScheduler()
+	RestartScheduler()
+}
+
+// ClusterOptions differ from the defaults where they are not zero.
+type ClusterOptions struct {
+	LifeTime time.Duration
+	OnDisk   bool
+}
+
+// StartCluster is set in cluster_test.go.
+var StartCluster func(*testing.T, ClusterOptions) Cluster
+
 // rig is a keyspace with several regions.
 type rig struct {
-	*testcluster.Cluster
+	Cluster
 	t         *testing.T
 	name      string
 	kv        *client.Client
 	scheduler *scheduler.Client
 }
 
-func start(t *testing.T, options ...testcluster.Option) *rig {
+func start(t *testing.T) *rig { return startWith(t, ClusterOptions{}) }
+
+func startWith(t *testing.T, o ClusterOptions) *rig {
 	t.Parallel()
-	cluster := &rig{Cluster: testcluster.Start(t, append(options, testcluster.Stores(1))...), t: t}
+	cluster := &rig{Cluster: StartCluster(t, o), t: t}
 	cluster.scheduler = must(scheduler.New(t.Context(), []string{cluster.Endpoint()}, scheduler.Options{}))
 	t.Cleanup(cluster.scheduler.Close)
 
@@ -82,6 +103,7 @@ type testStore struct {
 	*Store
 	t       *testing.T
 	link    *link
+	writer  *writer // nil if the store has all its loops
 	trimmer trimmer
 	skew    atomic.Int64 // a time.Duration that has passed on its monotonic clock
 }
@@ -108,7 +130,8 @@ func (r *rig) stepped(options client.Options) (*testStore, *writer) {
 	s := &testStore{Store: newStore(o), t: r.t, link: l}
 	s.trimmer.Store, s.boundsTimeout = s.Store, wait.Deadline
 	s.expiry.now = func() time.Time { return time.Now().Add(time.Duration(s.skew.Load())) }
-	return s, &writer{Store: s.Store, rounds: newRounds(s.Store)}
+	s.writer = newWriter(s.Store)
+	return s, s.writer
 }
 
 // manual returns a store that runs rounds only for requests, and neither folds nor trims by itself.
@@ -116,9 +139,13 @@ func (r *rig) manual() *testStore { return r.manualWith(client.Options{}) }
 
 func (r *rig) manualWith(o client.Options) *testStore {
 	s, loop := r.stepped(o)
-	ctx, stop := context.WithCancel(r.t.Context())
+	return s.runManually(loop)
+}
+
+func (s *testStore) runManually(loop *writer) *testStore {
+	ctx, stop := context.WithCancel(s.t.Context())
 	s.stop = stop
-	r.t.Cleanup(s.Close)
+	s.t.Cleanup(s.Close)
 
 	s.loops.Go(func() {
 		for {

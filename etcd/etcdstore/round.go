@@ -14,9 +14,6 @@ const (
 	idleInterval      = 500 * time.Millisecond
 	followingInterval = 20 * time.Millisecond
 
-	// otherWriterMemory is how long a sequencer expects more writes of a gateway that has bypassed it.
-	otherWriterMemory = 3 * time.Second
-
 	failurePause = 50 * time.Millisecond
 
 	// maxStateAge is the pause after which a state is loaded again instead of being brought up to date.
@@ -67,13 +64,10 @@ func (r *rounds) run(ctx context.Context) {
 }
 
 func (r *rounds) interval() time.Duration {
-	st := r.current.Load()
-	informed := st != nil && !r.contested(st) && r.Head().Err == nil
-
-	switch sequencer := r.sequences(st); {
-	case informed && (r.subscribed() || sequencer && !r.hasOtherWriters(st)):
+	switch {
+	case r.Head().Err == nil && (r.subscribed() || r.appending() != nil):
 		return r.quietInterval()
-	case r.followers.Load() > 0, informed && len(r.listSubscribers()) > 0:
+	case r.followers.Load() > 0, len(r.listSubscribers()) > 0:
 		return followingInterval
 	}
 	return idleInterval
@@ -85,19 +79,6 @@ func (s *Store) quietInterval() time.Duration {
 		return min(quietInterval, max(life/12, idleInterval))
 	}
 	return quietInterval
-}
-
-func (s *Store) noteOtherWriter() {
-	known := s.otherWriterSeen.elapsed() < otherWriterMemory
-	s.otherWriterSeen.set(time.Now())
-	if !known {
-		s.roundDue.raise() // their interval changes
-	}
-}
-
-// hasOtherWriters reports whether a sequencer must expect entries that are not its own.
-func (s *Store) hasOtherWriters(st *state) bool {
-	return s.otherWriterSeen.elapsed() < otherWriterMemory || s.contested(st)
 }
 
 // hasRecentRound reports whether the journal's region cannot have restarted since the last round.
@@ -145,6 +126,10 @@ func (r *rounds) serveReads(ctx context.Context) error {
 	r.expiry.noteDelay(result.took)
 	r.lastResult.Store(result)
 	reads.release(st, nil)
+
+	if r.replica != nil {
+		r.keepAppender(ctx, st, result.tx.StartTS())
+	}
 	return nil
 }
 
@@ -168,8 +153,8 @@ func (r *rounds) catchUp(ctx context.Context, result *roundResult) (_ *state, er
 	return r.reload(ctx, result.tx, last)
 }
 
-func (r *rounds) mustLoad(st *state) bool {
-	return st == nil || r.mustReload.Load() || r.awaitsRestart(st.base.history)
+func (s *Store) mustLoad(st *state) bool {
+	return st == nil || s.mustReload.Load() || s.awaitsRestart(st.base.history)
 }
 
 // advance publishes the entries that follow a state, and a new base if there is one.
@@ -184,13 +169,7 @@ func (r *rounds) advance(ctx context.Context, result *roundResult, last *state, 
 	}
 
 	result.claim = journal.claim
-	st := r.update(func(current *state) *state {
-		next := current.followedBy(entries...)
-		if next != current && !next.lastEntry.own && r.sequences(current) {
-			r.noteOtherWriter()
-		}
-		return next
-	})
+	st := r.update(func(current *state) *state { return current.followedBy(entries...) })
 
 	switch {
 	case st.index < end.index: // a push has not agreed with the journal

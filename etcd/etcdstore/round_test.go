@@ -19,7 +19,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/testcluster"
 )
 
 // create returns a transaction that puts a key unless it exists, and otherwise reads it.
@@ -347,11 +346,11 @@ func TestOutageOfTheScheduler(t *testing.T) {
 	s.put("k", "v")
 	require.Nil(t, s.get("missing"))
 
-	r.Kill(testcluster.Scheduler)
+	r.KillScheduler()
 	wait.Until(t, "the head reports the outage", func() bool { return s.Head().Err != nil })
 	require.Len(t, must(s.Range(t.Context(), &pb.RangeRequest{Key: []byte("k"), Serializable: true})).Kvs, 1)
 
-	r.Restart(testcluster.Scheduler)
+	r.RestartScheduler()
 	wait.NoError(t, "rounds succeed", func() error { return s.Head().Err })
 	require.EqualValues(t, 3, s.put("k", "v"))
 

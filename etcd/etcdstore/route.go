@@ -9,138 +9,130 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 const (
-	// routeWait is how long a call waits for the connection to a new sequencer.
-	routeWait = 250 * time.Millisecond
-
-	// maxMoves is how often a call follows a change of sequencer, before its gateway carries it out.
-	maxMoves = 4
-
 	// A forwarded call may read unheldBytes, and twice its own size, before it needs a hold.
 	unheldBytes = 8 << 10
 
 	// forwardTimeout applies to a call that has no deadline.
 	forwardTimeout = time.Minute
+
+	usualPatience = 15 * time.Second
 )
 
 // A call that fails with one of these errors has had no effect. They never leave the package.
 var (
-	errMoved    = errors.New("the keyspace has another sequencer")
-	errDeclined = errors.New("the sequencer cannot serve the call")
+	errMoved    = errors.New("the store does not lead the keyspace's journal")
+	errDeclined = errors.New("the sequencer cannot serve the call now")
 )
 
 var errNoResult = errors.New("the sequencer has not reported the result")
 
-// origin marks a call that may fail with errMoved. A call without one is carried out by its gateway.
-type origin struct {
-	forwarded bool
-	readLimit int // 0 for none
-}
-
-type originKey struct{}
-
-var ownClient = new(origin)
-
-func withOrigin(ctx context.Context, o *origin) context.Context {
-	return context.WithValue(ctx, originKey{}, o)
-}
-
-func originOfCall(ctx context.Context) *origin {
-	o, _ := ctx.Value(originKey{}).(*origin)
-	return o
-}
-
-// route says where a Store's writes go during a term.
+// route says where a Store's writes go. If no field is set, they wait for the next route.
 type route struct {
-	term     term
-	via      *subscription // nil if the Store writes by itself
+	local    *localSubscription
+	remote   *subscription
+	byItself bool
+
 	replaced chan struct{}
 }
 
-func (s *Store) setRoute(t term, via *subscription) {
-	if last := s.route.Swap(&route{t, via, make(chan struct{})}); last != nil {
+func (s *Store) setRoute(r route) {
+	r.replaced = make(chan struct{})
+	if last := s.route.Swap(&r); last != nil {
 		close(last.replaced)
 	}
 }
 
-// subscribed reports whether another gateway takes this one's writes, and pushes its entries.
-func (s *Store) subscribed() bool { return s.route.Load().via != nil }
-
-// mayWrite reports whether this gateway is the one to evaluate a write on a state.
-//
-// Only the sequencer evaluates forwarded writes. So a write whose sender has taken over, and has
-// reported an unknown outcome, cannot take effect long afterwards.
-func (s *Store) mayWrite(st *state, o *origin) bool {
-	if o == nil || s.peers == nil || s.sequences(st) {
-		return true
-	}
-
+// subscribed reports whether a sequencer takes the Store's writes, and pushes its entries.
+func (s *Store) subscribed() bool {
 	r := s.route.Load()
-	return !o.forwarded && r.term == st.term() && r.via == nil
+	return r.local != nil || r.remote != nil
 }
 
-// awaitRoute returns the subscription for a call, or nil if the Store itself is to serve it. It
-// returns errDeclined if it is still not known whether the sequencer can be reached.
-func (s *Store) awaitRoute(ctx context.Context) (*subscription, error) {
-	for {
-		r, st := s.route.Load(), s.current.Load()
-		switch {
-		case st == nil || s.sequences(st):
-			return nil, nil
-		case r.term == st.term() && (r.via == nil || r.via.ctx.Err() == nil):
-			return r.via, nil
-		}
+// writesItself reports whether the Store commits entries, and so also folds, trims and ends leases.
+func (s *Store) writesItself() bool { return s.route.Load().byItself }
 
-		select {
-		case <-r.replaced:
-		case <-time.After(routeWait):
-			return nil, errDeclined
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
-// dispatch lets the sequencer serve a call. If that is not possible, this gateway serves it.
+// dispatch lets the sequencer serve a call. It repeats the call as long as that has had no effect.
 func dispatch[Request proto.Message, T any, Response message[T]](
 	ctx context.Context, s *Store, method sequencerpb.Method, req Request,
 	serve func(*Store, context.Context, Request) (Response, error),
 ) (Response, error) {
-	if !isRepeatable(method) {
-		s.ownWrites.Add(1)
-	}
+	var giveUp time.Time
+	pauses := backoff.Backoff{First: waitingInterval, Max: 2 * failurePause}
 
-	for moves := 0; s.peers != nil && moves < maxMoves; moves++ {
+	for {
 		var resp Response
-		via, err := s.awaitRoute(ctx)
-		if via != nil {
+		r, err := s.route.Load(), errMoved
+		switch {
+		case r.byItself:
+			return serve(s, ctx, req)
+		case r.local != nil:
+			s.totals.forwarded.Add(1)
+			resp, err = serve(r.local.sequencer, ctx, req)
+		case r.remote != nil:
 			resp = new(T)
-			err = via.forward(ctx, method, req, resp)
-		} else if err == nil {
-			resp, err = serve(s, withOrigin(ctx, ownClient), req)
+			err = r.remote.forward(ctx, method, req, resp)
 		}
 
 		switch {
 		case err == nil:
 			return resp, nil
-		case err == errDeclined:
-			return serve(s, ctx, req)
-		case err != errMoved:
+		case !mayRepeat(method, err):
+			return nil, err
+		case giveUp.IsZero():
+			giveUp = time.Now().Add(s.patience)
+		case time.Now().After(giveUp):
+			return nil, errNoSequencer
+		}
+
+		if err := s.awaitRoute(ctx, r, pauses.Next()); err != nil {
 			return nil, err
 		}
 	}
-	return serve(s, ctx, req)
+}
+
+// mayRepeat reports whether a call can be made again after an error, and may then succeed.
+func mayRepeat(method sequencerpb.Method, err error) bool {
+	if client.IsOutcomeUnknown(err) {
+		return isRepeatable(method)
+	}
+	return err == errDeclined || hasMoved(err)
+}
+
+// hasMoved reports whether an error without an unknown outcome comes from a former sequencer.
+func hasMoved(err error) bool { return errors.Is(err, errMoved) || errors.Is(err, client.ErrClosed) }
+
+// awaitRoute returns when a route is replaced, or after a pause. It fails if rounds fail, because
+// their error says why there is no sequencer.
+func (s *Store) awaitRoute(ctx context.Context, last *route, pause time.Duration) error {
+	if s.Head().Err != nil {
+		if _, err := s.joinRound().wait(ctx); err != nil {
+			return err
+		}
+	}
+
+	select {
+	case <-last.replaced:
+	case <-time.After(pause):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
 }
 
 // forward sends a request to the sequencer, and fills in the response.
 func (sub *subscription) forward(ctx context.Context, method sequencerpb.Method, req, resp proto.Message) error {
 	encoded, err := proto.Marshal(req)
-	if err != nil || len(encoded) > maxRequestMessage-unheldBytes {
-		return errDeclined
+	if err != nil {
+		return err
+	}
+	if len(encoded) > maxRequestMessage-unheldBytes {
+		return errWriteTooLarge
 	}
 	sub.store.totals.forwarded.Add(1)
 
@@ -161,7 +153,7 @@ func (sub *subscription) forward(ctx context.Context, method sequencerpb.Method,
 			return err
 		}
 		if result.Outcome != sequencerpb.Outcome_OVER_LIMIT || hold == nil {
-			return sub.interpret(ctx, method, result, resp)
+			return interpret(result, resp)
 		}
 
 		// The margin is for a range that grows meanwhile, such as the queue of a lock.
@@ -173,9 +165,8 @@ func (sub *subscription) forward(ctx context.Context, method sequencerpb.Method,
 	return ctx.Err()
 }
 
-func (sub *subscription) interpret(
-	ctx context.Context, method sequencerpb.Method, result *sequencerpb.Result, resp proto.Message,
-) error {
+// interpret is the inverse of resultOf.
+func interpret(result *sequencerpb.Result, resp proto.Message) error {
 	switch result.Outcome {
 	case sequencerpb.Outcome_SUCCEEDED:
 		if proto.Unmarshal(result.Response, resp) == nil {
@@ -185,16 +176,10 @@ func (sub *subscription) interpret(
 		if result.Code != uint32(codes.OK) {
 			return status.Error(codes.Code(result.Code), result.Message)
 		}
+		return errcode.New(result.ErrorCode, result.Message)
 	case sequencerpb.Outcome_DECLINED:
 		return errDeclined
 	case sequencerpb.Outcome_MOVED:
-		if _, err := sub.store.Sync(ctx); err != nil {
-			return err
-		}
-		return errMoved
-	}
-
-	if isRepeatable(method) {
 		return errMoved
 	}
 	return &client.OutcomeUnknown{Op: "write", Cause: errNoResult}

@@ -69,8 +69,8 @@ type state struct {
 	tail    *btree.BTreeG[*change] // the last change of each row in the entries
 	size    int                    // of the entries
 
-	lastEntry *entry // leads to position; loadState leaves it nil if it is folded
-	pending   *entry // the entry of a batch, which is not in entries yet
+	lastEntry *entry   // leads to position; loadState leaves it nil if it is folded
+	pending   []*entry // follow entries, and have not committed; only the writer has such a state
 }
 
 // newState returns the state at the folded position.
@@ -112,6 +112,11 @@ func (st *state) clone() *state {
 
 // apply adds the entry that follows the state's position.
 func (st *state) apply(e *entry) {
+	st.entries = append(st.entries, e)
+	st.applyChanges(e)
+}
+
+func (st *state) applyChanges(e *entry) {
 	for _, c := range e.changes {
 		st.tail.ReplaceOrInsert(c)
 	}
@@ -120,8 +125,7 @@ func (st *state) apply(e *entry) {
 		st.storedSummary = summaryAfter(st.storedSummary, e)
 	}
 
-	st.entries, st.lastEntry = append(st.entries, e), e
-	st.position, st.compacted = e.to, e.compacted
+	st.lastEntry, st.position, st.compacted = e, e.to, e.compacted
 	st.storedTerm = termAfter(st.storedTerm, e)
 	st.size += e.size
 }
@@ -141,6 +145,25 @@ func (st *state) followedBy(entries ...*entry) *state {
 		}
 		next.apply(e)
 	}
+	return next
+}
+
+func (st *state) sharesBase(other *state) bool {
+	return st.base.at == other.base.at && st.cache == other.cache
+}
+
+// withPending returns the state after entries that are in flight. last is the state in which the
+// writer has made the last of them. Its tail is still right unless the base has moved since.
+func (st *state) withPending(pending []*entry, last *state) *state {
+	next := new(*last)
+	if !st.sharesBase(last) {
+		next = st.clone()
+		for _, e := range pending {
+			next.applyChanges(e)
+		}
+	}
+
+	next.entries, next.pending = st.entries, pending
 	return next
 }
 
@@ -191,9 +214,11 @@ func (st *state) changesAfter(revision int64) iter.Seq[*change] {
 			return e.from.revision > revision
 		}
 
-		more := st.pending == nil || visit(st.pending)
-		for i := len(st.entries) - 1; more && i >= 0; i-- {
-			more = visit(st.entries[i])
+		more := true
+		for _, entries := range [][]*entry{st.pending, st.entries} {
+			for i := len(entries) - 1; more && i >= 0; i-- {
+				more = visit(entries[i])
+			}
 		}
 	}
 }
@@ -216,13 +241,8 @@ func (st *state) rewind(revision int64) *state {
 // tailUpTo returns a tail that has only the changes of keys up to a revision. Unlike the undoing of
 // later changes, this needs no previous values.
 func (st *state) tailUpTo(revision int64) *btree.BTreeG[*change] {
-	entries := st.entries
-	if st.pending != nil {
-		entries = append(slices.Clip(entries), st.pending)
-	}
-
 	tail := newTail()
-	for _, e := range entries {
+	for _, e := range slices.Concat(st.entries, st.pending) {
 		if e.from.revision >= revision {
 			break
 		}

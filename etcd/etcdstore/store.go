@@ -23,9 +23,16 @@ import (
 type Options struct {
 	Client    *client.Client    // works in the keyspace; the caller closes it after the store
 	Scheduler *scheduler.Client // reports recoveries, and names the regions for parallel counts
-	Peers     *Peers            // without them, the Store always writes by itself
-	Keyspace  string            // its name, for PeerOptions.Admit
+	Keyspace  string            // its name, for Sequencers.Stats
 	Logger    *slog.Logger
+
+	// A gateway's Store has Links, and a sequencer has a Replica. A Store with neither commits each
+	// batch of its writes in a transaction.
+	Links   *Links
+	Replica Replica
+
+	// Patience is how long a write waits for a sequencer. The default is 15 seconds.
+	Patience time.Duration
 
 	// LifeTime returns the keyspace's life time, or 0 while that is unknown. The store compacts the
 	// revisions that are about to lose their versions.
@@ -45,7 +52,11 @@ type Options struct {
 type Store struct {
 	id         int64
 	keyspace   string
-	peers      *Peers
+	links      *Links      // may be nil
+	replica    Replica     // likewise
+	host       *Sequencers // set with replica
+	patience   time.Duration
+	opened     time.Time
 	kv         *client.Client
 	scheduler  *scheduler.Client
 	log        *slog.Logger
@@ -67,14 +78,16 @@ type Store struct {
 	lastWritten atomic.Pointer[entry] // it may not have committed
 	recoveredAt atomic.Uint64         // see NoteRecovery
 
-	route                                  atomic.Pointer[route]
-	resigned                               atomic.Bool
-	ownWrites                              atomic.Int64 // since the last decision about the placement
-	termBegan, otherWriterSeen, readFailed moment
-	locksExpired                           moment // see withBriefLocks
+	route            atomic.Pointer[route]
+	appender         atomic.Pointer[openAppender] // the last one, or nil
+	unfolded         atomic.Int64                 // bytes that it has written since it last asked for a fold
+	reportedLifeTime atomic.Int64
+	hadTerm          bool // belongs to keepTerm
+	termBegan        moment
+	locksExpired     moment // see withBriefLocks
 
-	queue                                               queue
-	roundDue, writeDue, foldDue, expiryDue, termChanged signal
+	queue                                                              queue
+	roundDue, writeDue, foldDue, expiryDue, termChanged, appenderEnded signal
 
 	readers   *semaphore.Weighted
 	revokers  *semaphore.Weighted
@@ -86,25 +99,38 @@ type Store struct {
 	totals    struct{ rounds, commits, conflicts, folds, reloads, expired, panics, forwarded atomic.Uint64 }
 	panicLog  rate.Sometimes
 
-	stop  context.CancelFunc
-	loops sync.WaitGroup
+	stop    context.CancelFunc
+	loops   sync.WaitGroup
+	written chan struct{} // closed when the writer has ended
 }
 
 // Open returns a store. It does not wait for the cluster.
 func Open(o Options) *Store {
 	s := newStore(o)
+	s.start()
+	return s
+}
+
+func (s *Store) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
 
-	rounds := newRounds(s)
-	s.loops.Go(func() { rounds.run(ctx) })
-	s.loops.Go(func() { (&writer{Store: s, rounds: rounds}).run(ctx) })
-	if s.peers != nil {
-		s.loops.Go(func() { (&electionLoop{Store: s}).run(ctx) })
+	w := newWriter(s)
+	s.loops.Go(func() { w.rounds.run(ctx) })
+	s.loops.Go(func() {
+		defer close(s.written)
+		w.run(ctx)
+	})
+	if s.links != nil {
+		s.loops.Go(func() { (&subscriberLoop{Store: s}).run(ctx) })
+	}
+	if s.links != nil || s.replica != nil {
+		s.loops.Go(func() { s.repeat(ctx, "begin a term", termTick, s.termChanged, s.keepTerm) })
 	}
 
 	tick := func(context.Context, *state) error {
 		s.expiry.tick()
+		s.passOnLifeTime()
 		s.probeLinks() // also during a long step of expireLeases
 		return nil
 	}
@@ -112,16 +138,17 @@ func Open(o Options) *Store {
 	s.loops.Go(func() { s.repeat(ctx, "fold", foldTick, s.foldDue, (&folder{Store: s}).step) })
 	s.loops.Go(func() { s.repeat(ctx, "trim", trimTick, nil, (&trimmer{Store: s}).step) })
 	s.loops.Go(func() { s.repeat(ctx, "expire leases", expiryTick, s.expiryDue, s.expireLeases) })
-	return s
 }
 
 func newStore(o Options) *Store {
 	s := &Store{
-		id: 1 + rand.Int64N(math.MaxInt64), keyspace: o.Keyspace, peers: o.Peers,
+		id: 1 + rand.Int64N(math.MaxInt64), keyspace: o.Keyspace,
+		links: o.Links, replica: o.Replica, patience: cmp.Or(o.Patience, usualPatience), opened: time.Now(),
 		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime,
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		roundDue: make(signal, 1), writeDue: make(signal, 1), foldDue: make(signal, 1),
-		expiryDue: make(signal, 1), termChanged: make(signal, 1),
+		expiryDue: make(signal, 1), termChanged: make(signal, 1), appenderEnded: make(signal, 1),
+		written: make(chan struct{}),
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
 		renewing:      semaphore.NewWeighted(maxRenewing),
 		expiry:        expiry{leaseClock: leaseClock{now: time.Now, timeOf: millisecondsOf}},
@@ -130,10 +157,10 @@ func newStore(o Options) *Store {
 	}
 	s.cacheBytes.Store(int64(o.CacheBytes))
 	if s.lifeTime == nil {
-		s.lifeTime = func() time.Duration { return 0 }
+		s.lifeTime = func() time.Duration { return time.Duration(s.reportedLifeTime.Load()) }
 	}
 
-	s.setRoute(term{}, nil)
+	s.setRoute(route{byItself: s.links == nil})
 	s.head.setState(&state{compacted: neverCompacted})
 	s.expiry.noteOutage()
 	return s
@@ -144,7 +171,8 @@ func (s *Store) Close() {
 	s.stop()
 	s.loops.Wait()
 
-	s.queue.close()
+	s.setRoute(route{byItself: true}) // so that calls meet the closed queue
+	s.queue.close(rpctypes.ErrGRPCStopped)
 	s.update(func(*state) *state { return nil })
 	s.report(roundLoop, rpctypes.ErrGRPCStopped)
 }
@@ -172,7 +200,7 @@ func (s *Store) repeat(
 		}
 
 		// A conflict means that another store has done the work.
-		if err := step(ctx, st); err != nil && ctx.Err() == nil && !errors.Is(err, client.ErrConflict) {
+		if err := step(ctx, st); err != nil && ctx.Err() == nil && !errors.Is(err, client.ErrConflict) && !errors.Is(err, errMoved) {
 			early = nil
 			warning.Do(func() { s.log.Warn("a task of etcd's API failed, and will be retried", "task", task, "err", err) })
 		}
@@ -206,8 +234,7 @@ type Stats struct {
 	Rounds, Commits, Conflicts, Folds, Reloads, ExpiredLeases, Panics, Forwarded uint64
 
 	TailBytes int  // of the changes that it has in memory now
-	Sequencer bool // it is the keyspace's sequencer, as far as it knows
-	Contested bool // gateways of the keyspace cannot reach each other
+	Sequencer bool // it has the keyspace's term, as far as it knows
 }
 
 // Stats returns the present counts.
@@ -219,7 +246,7 @@ func (s *Store) Stats() Stats {
 		Panics: t.panics.Load(), Forwarded: t.forwarded.Load(),
 	}
 	if st := s.current.Load(); st != nil {
-		stats.TailBytes, stats.Sequencer, stats.Contested = st.size, s.sequences(st), s.contested(st)
+		stats.TailBytes, stats.Sequencer = st.size, s.sequences(st)
 	}
 	return stats
 }

@@ -9,8 +9,17 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// maxAddr is above the length of a host name with a port.
-const maxAddr = 512
+const (
+	// maxAddr is above the length of a host name with a port.
+	maxAddr = 512
+
+	// While gateways commit their own writes, they and the sequencer take the term from each other
+	// in turns of contestedTerm. A term that outlasts contestedFor shows that this has ended.
+	contestedTerm = 10 * time.Second
+	contestedFor  = 15 * time.Second
+
+	termTick = 2 * time.Second
+)
 
 // termRow names the sequencer. It changes through the journal, like the rows of keys and leases.
 var termRow = []byte{etcdrow.Fold, 1}
@@ -18,17 +27,17 @@ var termRow = []byte{etcdrow.Fold, 1}
 // member identifies an open Store.
 type member struct {
 	id   int64
-	addr string // of its gateway
+	addr string // of a gateway of 0.6.0; empty for all others
 }
 
 // term is the time during which one Store is the sequencer.
 type term struct {
-	member // zero if the sequencer has resigned
+	member // zero if a gateway of 0.6.0 has resigned
 
 	history         client.Timestamp
 	began, previous client.Timestamp // the beginnings of this term and of the one before
 
-	// contested means that the predecessor was probably alive, but could not be reached.
+	// contested means that the predecessor is probably alive, and still writes.
 	contested bool
 }
 
@@ -45,7 +54,7 @@ func (t term) encode() []byte {
 	return rowValue([]byte(t.addr), t.id, int64(t.history), int64(t.began), int64(t.previous), contested)
 }
 
-// decodeTerm returns the zero term for a missing or damaged row, which an election then replaces.
+// decodeTerm returns the zero term for a missing or damaged row, which the sequencer then replaces.
 func decodeTerm(value []byte) term {
 	var id, history, began, previous, contested int64
 	addr, err := parseRowValue(value, &id, &history, &began, &previous, &contested)
@@ -81,7 +90,6 @@ func (st *state) term() term {
 }
 
 func (s *Store) sequences(st *state) bool { return st.term().id == s.id }
-func (s *Store) isSequencer() bool        { return s.sequences(s.current.Load()) }
 
 // termAge returns how long the present term has lasted.
 func (s *Store) termAge() time.Duration { return s.termBegan.elapsed() }
@@ -89,16 +97,32 @@ func (s *Store) termAge() time.Duration { return s.termBegan.elapsed() }
 // contested reports whether some gateways are known to write by themselves.
 func (s *Store) contested(st *state) bool { return st.term().contested && s.termAge() < contestedFor }
 
-// endTerm names the next sequencer, or none, unless the term has ended already.
-func (s *Store) endTerm(ctx context.Context, last term, next member, contested bool) error {
+// keepTerm makes the term the Store's own, if it is the sequencer. A Store needs the term only to keep
+// the deadlines of leases in memory, and serves writes without it.
+func (s *Store) keepTerm(ctx context.Context, st *state) error {
+	last := st.term()
+	if last.id == s.id {
+		s.hadTerm = true
+		return nil
+	}
+	if !s.writesItself() || last.id != 0 && last.contested && s.termAge() < contestedTerm {
+		return nil
+	}
+
+	// Only a gateway takes the term from a store that still leads the journal.
+	return s.beginTerm(ctx, last, s.replica == nil || s.hadTerm && last.id != 0)
+}
+
+// beginTerm ends a term, unless it has ended already.
+func (s *Store) beginTerm(ctx context.Context, last term, contested bool) error {
 	return s.submit(s.newEvaluation(ctx), urgent, func(e *evaluation) error {
 		if e.state.term() != last {
 			return nil
 		}
 
-		t := term{member: next, history: e.state.base.history.id, began: last.began, contested: contested}
-		if next != (member{}) {
-			t.began, t.previous = e.batch.entry.start, last.began
+		t := term{
+			member: member{id: s.id}, history: e.state.base.history.id,
+			began: e.batch.entry.start, previous: last.began, contested: contested,
 		}
 		e.set(termRow, t.encode(), e.state.storedTerm.encode())
 		e.batch.storedTerm = t

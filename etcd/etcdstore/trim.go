@@ -33,7 +33,7 @@ type trimmer struct {
 
 func (t *trimmer) step(ctx context.Context, st *state) error {
 	t.past.dropUnused()
-	if t.subscribed() || st.base.at == t.done.at {
+	if !t.writesItself() || st.base.at == t.done.at {
 		return nil
 	}
 

@@ -24,6 +24,9 @@ const (
 	// A store that needs more than renewedClaim claims only so much, and renews its claim.
 	renewedClaim  = 2 * time.Second
 	claimInterval = renewedClaim / 4
+
+	// claimNotice is the time in which a busy writer finds a claim, and ends its last commits.
+	claimNotice = 200 * time.Millisecond
 )
 
 // turn keeps a slow store from starving. A commit succeeds only if no other store has written during
@@ -109,7 +112,7 @@ func (t *turn) lost(ctx context.Context, kv *client.Client, start client.Timesta
 	t.own, t.long = start, needed > renewedClaim
 	writeClaim(ctx, kv, rowValue(nil, min(needed, renewedClaim).Milliseconds(), int64(start)))
 	if t.long {
-		time.Sleep(2 * busyInterval) // a busy sequencer writes on until its next round
+		time.Sleep(claimNotice)
 	}
 }
 

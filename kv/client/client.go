@@ -35,7 +35,6 @@ type Client struct {
 	replicas   replicaChooser
 	recent     staleClock
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
-	abandoned  atomic.Uint64             // see internals.AbandonLocks
 
 	decidedCluster, transactionalCluster atomic.Bool // as far as the client knows; see kind.go
 

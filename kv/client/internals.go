@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"time"
+
+	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
 // Internal returns the calls that only Flotilla's own servers and commands need, such as those that
@@ -22,9 +24,24 @@ func (internals) CommitAfter(tx *Tx, t Timestamp) { tx.after = uint64(t) }
 // transaction writes. The client sends a heartbeat every second.
 func (internals) LimitLocks(tx *Tx, ttl time.Duration) { tx.lockLimit = max(ttl, commitWindow) }
 
-// AbandonLocks makes the client treat as expired the locks of all transactions that began before a
-// timestamp. Such a transaction fails with a conflict, unless it has committed by then.
-func (c internals) AbandonLocks(before Timestamp) { c.abandoned.Store(uint64(before)) }
+// LeaderOf returns the address of the store to which the client sends its next request for a
+// transactional key. That is the leader if a request for the key has just succeeded.
+func (c internals) LeaderOf(ctx context.Context, key []byte) (addr string, _ error) {
+	keys, err := c.txnKeys(ctx)
+	if err != nil {
+		return "", err
+	}
+	r, err := c.regions.Locate(ctx, mvcc.EncodeKey(keys.Whole(key)))
+	if err != nil {
+		return "", err
+	}
+
+	store, err := c.stores.Get(ctx, r.Peer.GetStoreId())
+	if err != nil {
+		return "", err
+	}
+	return store.Addr, nil
+}
 
 // OnSite passes call the client of one cluster. For the client of a pair, that is the site that serves:
 // serving ends when the site stops, and call is repeated after [ErrNotServing].

@@ -80,12 +80,7 @@ func (tx *Tx) handleLocks(ctx context.Context, p *retrier, locks []*kvrpcpb.Lock
 		if err != nil {
 			return 0, err
 		}
-		check := checkOf(held[0], reader, now)
-		if start < tx.client.abandoned.Load() {
-			check = checkOf(held[0], reader, endOfTime)
-		}
-
-		status, err := tx.client.blockerStatus(ctx, p, check)
+		status, err := tx.client.blockerStatus(ctx, p, checkOf(held[0], reader, now))
 		if err == nil && !status.live {
 			err = tx.client.endLocks(ctx, held, status.commit)
 		}

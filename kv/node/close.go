@@ -40,6 +40,7 @@ func (n *Node) Kill(ctx context.Context) error {
 		n.cancel()
 		n.grpc.Stop()
 		n.feed.Close()
+		n.sequencing.Close(n.ctx)
 		if n.drained = n.store.Close(ctx); n.drained == nil { // which ends the requests that wait for Raft
 			n.drained = n.server.Drain(ctx)
 		}
@@ -96,6 +97,7 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 		n.tasks.Go(func() { n.store.StopWhenStranded(draining) })
 	}
 	if n.server != nil {
+		n.sequencing.Close(ctx) // its last transactions need the server
 		if err := n.server.Drain(ctx); err != nil {
 			return fmt.Errorf("drain requests: %w", err)
 		}

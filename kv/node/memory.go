@@ -138,6 +138,10 @@ func (s shares) watches() int64 { return min(max(s.spare/8/mib, 8), 128) * mib }
 // what the shares leave.
 func (s shares) deletedRuns() int64 { return min(max(s.spare/32/mib, 2), 64) * mib }
 
+// etcdRows returns the memory in which the sequencers of etcd keyspaces cache rows. It also comes out
+// of what the shares leave.
+func (s shares) etcdRows() int64 { return min(max(s.spare/16/mib, 4), 512) * mib }
+
 // window returns the flow control window of incoming streams. A stream carries at most that much in a
 // round trip, and holds that much while the store does not read it. gRPC has one size for all streams,
 // so the window grows only as far as 128 full ones fit into what the shares leave.

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
@@ -32,6 +33,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
 	"github.com/flotillakv/flotilla/kv/internal/level"
+	"github.com/flotillakv/flotilla/kv/internal/sequencing"
 	"github.com/flotillakv/flotilla/kv/internal/uptime"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -124,6 +126,7 @@ type Node struct {
 	detector    *detectorClient
 	server      *server.Server
 	feed        *feedrpc.Service
+	sequencing  *sequencing.Service
 	grpc        *grpc.Server
 	status      *probe.Port
 
@@ -366,6 +369,8 @@ func (n *Node) serve() error {
 	}
 	gate := n.newGate(anyKind, values, delegate)
 	n.feed = n.newFeed(anyKind, gate)
+	n.sequencing = n.newSequencing(regions)
+	n.registry.MustRegister(n.sequencing)
 	n.server = server.New(server.Options{
 		StoreID:     n.ident.store,
 		ClusterID:   n.ident.cluster,
@@ -410,6 +415,7 @@ func (n *Node) serve() error {
 	}
 	n.grpc = grpc.NewServer(append(options, grpc.ChainUnaryInterceptor(n.guard().StoreUnary), grpc.ChainStreamInterceptor(n.guard().StoreStream, n.level.Listen))...)
 	waitpb.RegisterDetectorServer(n.grpc, n.detector.own)
+	sequencerpb.RegisterSequencerServer(n.grpc, n.sequencing)
 	n.feed.Register(n.grpc)
 	n.server.Register(n.grpc)
 	n.tasks.Go(func() {

@@ -5,6 +5,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/closedpb"
 	"github.com/flotillakv/flotilla/internal/pb/figurespb"
 	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/security/guard"
@@ -24,6 +25,7 @@ func methods() map[string]guard.Access {
 	table[closedpb.ClosedTime_AskInTurn_FullMethodName] = guard.Peer
 	table[closedpb.ClosedTime_GetResolved_FullMethodName] = guard.Admin
 	table[claimpb.Claims_Claim_FullMethodName] = guard.Client
+	table[sequencerpb.Sequencer_Link_FullMethodName] = guard.Client // the service admits only gateways
 	table[feedpb.Watch] = guard.Client
 	for _, c := range commands {
 		method, access := c.policy()

@@ -30,7 +30,6 @@ const (
 	differing   = "flotilla_raftstore_inconsistent_regions" + store1
 	expiry      = "flotilla_certificate_expiry_seconds"
 
-	etcdContested = `flotilla_gateway_etcd_contested{job="flotilla",instance="gateway-1",keyspace="kube"}`
 	etcdServing   = `flotilla_gateway_etcd_serving{job="flotilla",instance="gateway-1",keyspace="kube"}`
 
 	always0, always1 = "0x2000", "1x2000"
@@ -107,8 +106,6 @@ var histories = []struct {
 		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always0, "up" + gateway1: always1,
 		"flotilla_scheduler_leader" + scheduler1: always1,
 	}},
-	{"gateways cannot reach each other", "10m", "EtcdGatewaysDisconnected", samples{etcdContested: always1}},
-	{"a link between gateways is back", "5m", "", samples{etcdContested: "0 1 1 0x10"}},
 	{"a keyspace rejects puts on two gateways", "5m", "EtcdNoSpace", samples{
 		`flotilla_gateway_etcd_no_space{job="flotilla",instance="gateway-1",keyspace="kube"}`: always1,
 		`flotilla_gateway_etcd_no_space{job="flotilla",instance="gateway-2",keyspace="kube"}`: always1,

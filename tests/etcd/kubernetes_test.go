@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -151,15 +150,15 @@ func (k *controlPlane) awaitPods(want int) {
 }
 
 // scaleThroughFaults applies each fault to the sequencer while pods are being created. At last it
-// kills the sequencer while a store is down too.
+// kills a gateway while the former sequencer is down too.
 func (k *controlPlane) scaleThroughFaults() {
 	for _, f := range faults.Takeovers(time.Second) {
 		k.finishScaling(k.beginScaling(), f)
 	}
 
-	want := k.beginScaling()
-	require.NoError(k.t, k.app.Inject(k.ctx, faults.Kill.For(0, faults.LeadingStore), func(faults.Outage) {
-		k.finishScaling(want, faults.Fault{Action: faults.Kill, Target: faults.Sequencer, Takeover: true})
+	want, killed := k.beginScaling(), faults.Fault{Action: faults.Kill, Target: faults.Sequencer, Takeover: true}
+	require.NoError(k.t, k.app.Inject(k.ctx, killed, func(faults.Outage) {
+		k.finishScaling(want, faults.Kill.For(0, faults.OneGateway))
 	}))
 	require.NoError(k.t, k.WaitCaughtUp(k.ctx))
 
@@ -179,22 +178,13 @@ func (k *controlPlane) beginScaling() (want int) {
 }
 
 func (k *controlPlane) finishScaling(want int, f faults.Fault) {
-	finish := sync.OnceFunc(func() {
+	require.NoError(k.t, k.app.Inject(k.ctx, f, func(faults.Outage) {
 		k.awaitPods(want)
 
 		// The first pods may all have preceded the fault.
 		k.scale(want + 5)
 		k.awaitPods(want + 5)
-	})
-
-	// etcd's client keeps sending to a gateway that is paused or lacks the stores, so Kubernetes can
-	// finish only after those faults.
-	require.NoError(k.t, k.app.Inject(k.ctx, f, func(faults.Outage) {
-		if f.Action == faults.Kill || f.Action == faults.CutFromGateways {
-			finish()
-		}
 	}))
-	finish()
 }
 
 // restoreNamespace returns to a backup while Kubernetes keeps running.

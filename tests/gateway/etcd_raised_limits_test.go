@@ -59,11 +59,9 @@ func TestTheHighestEtcdLimits(t *testing.T) {
 	large := grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64 << 20))
 	patient := func(o *gateway.Options) { o.Timeout = 2 * time.Minute }
 
-	// The sequencer has the default limits, and is busy.
-	sequencer := startGateway(t, scheduler, withEtcd("k"), patient)
-	low := sequencer.etcd("k", large)
+	// Another gateway has the default limits, and is busy.
+	low := startGateway(t, scheduler, withEtcd("k"), patient).etcd("k", large)
 	require.NoError(t, low.put("a", 1))
-	sequencer.awaitMetric(`flotilla_gateway_etcd_sequencer{keyspace="k"} 1`)
 	busy, rest := context.WithCancel(low.ctx)
 	var writer sync.WaitGroup
 	defer writer.Wait()

@@ -3,8 +3,10 @@ package gateway
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -60,7 +62,7 @@ func TestEtcdEndpoints(t *testing.T) {
 		"silent-streams":    etcdCase.streamsWithoutARequest,
 		"streams":           etcdCase.limitOfStreams,
 		"unknown-outcome":   etcdCase.unknownOutcome,
-		"panic":             etcdCase.panicIsCounted,
+		"panic":             func(c etcdCase, t *testing.T) { c.panicIsCounted(t, cluster.Stores) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -114,8 +116,8 @@ func (c etcdCase) maintenance(t *testing.T) {
 	g.awaitMetric(`flotilla_gateway_etcd_revision{keyspace="maintenance"} 2`)
 }
 
-func (c etcdCase) panicIsCounted(t *testing.T) {
-	g, u := c.start(t)
+func (c etcdCase) panicIsCounted(t *testing.T, stores []*node.Node) {
+	_, u := c.start(t)
 	etcd := u.clientv3()
 	require.NoError(t, errorOnly(etcd.Put(u.ctx, "k", "1")))
 
@@ -125,7 +127,16 @@ func (c etcdCase) panicIsCounted(t *testing.T) {
 		clientv3.OpPut("k", "", clientv3.WithIgnoreValue()),
 	).Commit()
 	expectStatus(t, err, codes.Internal, "internal error")
-	g.awaitMetric(`flotilla_gateway_etcd_panics_total{keyspace="panic"} 1`)
+
+	var metrics []byte
+	for _, store := range stores {
+		resp, err := http.Get("http://" + store.StatusAddr() + "/metrics")
+		require.NoError(t, err)
+		page, err := io.ReadAll(resp.Body)
+		require.NoError(t, errors.Join(err, resp.Body.Close()))
+		metrics = append(metrics, page...)
+	}
+	assert.Contains(t, string(metrics), `flotilla_sequencer_panics_total{keyspace="panic"} 1`)
 }
 
 func (c etcdCase) members(t *testing.T) {

@@ -23,7 +23,6 @@ import (
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -35,7 +34,6 @@ import (
 type tokenCluster struct {
 	*securedCluster
 	etcd string // that port
-	peer string // that gateway's own port
 }
 
 func TestTokens(t *testing.T) {
@@ -45,7 +43,7 @@ func TestTokens(t *testing.T) {
 	createEtcdKeyspace(t, c.As("admin"), "k8s")
 	c.change(t, c.access.Grant, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: "write", Keyspace: "k8s"}}})
 	g := c.startEtcdGateway(t, "gateway", "k8s")
-	c.etcd, c.peer = g.EtcdAddr("k8s"), g.Addr()
+	c.etcd = g.EtcdAddr("k8s")
 
 	t.Run("no credential", c.aStrangerReachesOnlyTheProbes)
 	t.Run("no reasons", c.aStrangerLearnsNoReasons)
@@ -159,12 +157,6 @@ func (c tokenCluster) onlyGatewaysAcceptTokens(t *testing.T) {
 	web := c.holder(t, "shop").HTTP()
 	for _, addr := range []string{c.Addr(rig.StoreStatusPort, 0), c.Addr(rig.SchedulerPort, 0), c.Addr(rig.SchedulerStatusPort, 0)} {
 		assert.Error(t, errorOnly(web.Get("https://"+addr+"/livez")), addr)
-	}
-
-	// The link between gateways skips all permissions.
-	for _, who := range []connector{c.holder(t, "shop"), c.bearer(t, "")} {
-		_, err := peerlink.Dial(c.ctx, who.HTTP().Transport, "https://"+c.peer)
-		assert.ErrorContains(t, err, "cert-gateway-cn")
 	}
 }
 

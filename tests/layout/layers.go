@@ -83,8 +83,8 @@ var prohibitions = []prohibition{
 	// Clients, and the programs that join everything.
 	{clients + " backup/... " + aboveClients, servers,
 		"a client does not link a server"},
-	{clients + " " + servers, aboveClients,
-		"servers and clients do not depend on what is built on a client"},
+	{clients + " " + servers + " -kv/node -kv/internal/sequencing", aboveClients,
+		"servers and clients do not depend on what is built on a client, except that a store runs etcd's sequencers"},
 	{"gateway/...", servers + " -kv/raw",
 		"the gateway is a client of the cluster"},
 	{"... -gateway/... -backup/... -cmd/... -tests/...", "gateway/... backup/...",

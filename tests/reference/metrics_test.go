@@ -73,6 +73,9 @@ func (all metrics) add(t assert.TestingT, r *prometheus.Registry) {
 			if kinds[name] == "" && strings.HasPrefix(name, "flotilla_scheduler_standby_") { // no sample in a serving cluster
 				kinds[name] = kinds["flotilla_scheduler_role"] // of the same collector
 			}
+			if kinds[name] == "" && strings.HasPrefix(name, "flotilla_sequencer_") { // no sample without an etcd keyspace
+				kinds[name] = map[bool]string{true: "counter", false: "gauge"}[strings.HasSuffix(name, "_total")]
+			}
 			all[name] = metric{kinds[name], strings.Trim(labels, "{}"), help}
 		}
 	}

@@ -15,8 +15,8 @@
 // every mixture of the two releases.
 //
 // Another cluster serves etcd's API through three gateways. Its leases and watches must survive the
-// upgrade of the gateways, and that of the keyspace's rows. In a production cluster, tokens and
-// revocations must stay in force.
+// upgrade of the keyspace's rows, and that of the servers: stores first, gateways first, host by host,
+// and with one store down. In a production cluster, tokens and revocations must stay in force.
 //
 // A cluster below level 8 must reach that level by itself while one of its stores is down. That store
 // is rejected with an older release, and rejoins with this one.

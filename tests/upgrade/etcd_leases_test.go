@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -64,6 +65,69 @@ func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 	l.stopWriting()
 	for _, watch := range l.watches {
 		requireEtcdKeys(t, watch, l.created.Load())
+	}
+}
+
+// Stores of 0.6.0 have no sequencers, and its gateways elect one of themselves.
+func TestEtcdKeyspaceIsServedInEveryOrderOfAnUpgrade(t *testing.T) {
+	t.Parallel()
+
+	// Each step has the roles that are upgraded together.
+	for name, order := range map[string]func(*process.Cluster) [][]*process.Role{
+		"gateways first": func(c *process.Cluster) [][]*process.Role {
+			g := c.Gateways
+			return [][]*process.Role{{g[0].Role}, {g[1].Role, g[2].Role}, append([]*process.Role{c.Scheduler}, c.Stores...)}
+		},
+		"host by host": func(c *process.Cluster) [][]*process.Role {
+			g := c.Gateways
+			return [][]*process.Role{{c.Scheduler, c.Stores[0], g[0].Role}, {c.Stores[1], g[1].Role}, {c.Stores[2], g[2].Role}}
+		},
+		"one store down": func(c *process.Cluster) [][]*process.Role {
+			g := c.Gateways
+			return [][]*process.Role{{c.Scheduler, c.Stores[0], g[0].Role}, {c.Stores[1], g[1].Role, g[2].Role}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, _, _ := startWith(t, shape{}.options(t, released(t)))
+			ctx := within(t, 8*time.Minute)
+			require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
+			for range 3 {
+				_, err := c.StartEtcdGateway(ctx, "etcd")
+				require.NoError(t, err)
+			}
+
+			// Without the third store, each restart of another one is an outage.
+			steps, upgrade := order(c), replace
+			if len(steps) < len(c.Stores) {
+				require.NoError(t, c.Stores[2].Stop(30*time.Second))
+				upgrade = func(t *testing.T, c *process.Cluster, role *process.Role, binary string) {
+					require.NoError(t, role.Stop(30*time.Second))
+					run(t, c, role, binary)
+					require.NoError(t, role.WaitReady(ctx))
+				}
+			}
+
+			l := startLeaseLoad(ctx, t, c.Gateways)
+			for _, roles := range steps {
+				for _, role := range roles {
+					upgrade(t, c, role, current(t))
+				}
+				l.requireOnlyAbandonedLeasesEnd(l.clients...)
+			}
+
+			wait.Until(t, "a store commits the writes", func() bool {
+				return slices.ContainsFunc(c.Stores, func(s *process.Role) bool {
+					commits, _ := s.Metric(ctx, `flotilla_sequencer_commits_total{keyspace="etcd"}`) // 0 if it is down
+					return commits > 30
+				})
+			})
+
+			l.stopWriting()
+			for _, watch := range l.watches {
+				requireEtcdKeys(t, watch, l.created.Load())
+			}
+		})
 	}
 }
 

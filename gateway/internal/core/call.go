@@ -62,19 +62,6 @@ func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes i
 	return c, nil
 }
 
-// BeginForwarded admits a request of another gateway, or returns nil if it would have to wait. Such
-// requests have their own limit, so that they cannot keep out this gateway's clients. They do not name
-// their caller, so the keyspace stands for the application.
-func (s *Service) BeginForwarded(keyspace string, requestBytes int64) *Call {
-	s.company.Note(keyspace)
-	c := s.newCall(keyspace, s.forwarded)
-	if !c.place.Try(1) || !c.request.tryBytes(requestBytes) {
-		c.End()
-		return nil
-	}
-	return c
-}
-
 // SetDefaultKeyspace names the keyspace of a request that names none itself.
 func (c *Call) SetDefaultKeyspace(name string) { c.keyspace = name }
 

@@ -45,8 +45,8 @@ type Service struct {
 	connections *Connections // may be nil
 	reached     func(application, limit string)
 
-	calls, forwarded, arriving, parked, lists, watches, orderedWatches *resource // of places
-	requests, responses                                                *resource // of bytes
+	calls, arriving, parked, lists, watches, orderedWatches *resource // of places
+	requests, responses                                     *resource // of bytes
 
 	company           fair.Company
 	reading, encoding *fair.Turns
@@ -103,7 +103,6 @@ func (s *Service) setLimits(o Options) {
 	s.parked = divide(parked, "etcd streams and waiting locks", linkcheck.LimitStreams)
 
 	s.calls = divide(maxCalls, "requests in progress", linkcheck.LimitRequests)
-	s.forwarded = divide(maxCalls, "requests of other gateways", linkcheck.LimitRequests)
 	s.clients.busy = divide(maxClients, "pairs of a certificate or token and a keyspace", linkcheck.LimitRequests)
 	s.watches = divide(maxWatches, "watches", linkcheck.LimitWatches)
 	s.orderedWatches = divide(maxOrderedWatches, "watches of whole transactions", linkcheck.LimitWatches)

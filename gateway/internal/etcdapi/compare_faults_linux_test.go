@@ -41,7 +41,7 @@ func TestRequestsUnderFaults(t *testing.T) {
 	c := faultyComparison{newComparison(d, seed), k}
 
 	var planned []func()
-	for _, f := range slices.Repeat(faults.Takeovers(0), *faultRounds) {
+	for _, f := range slices.Repeat(append(faults.Takeovers(0), faults.Kill.For(0, faults.OneGateway)), *faultRounds) {
 		planned = append(planned, func() { c.interruptRequests(f) }, func() { c.sendDuring(f) })
 	}
 	c.Shuffle(len(planned), func(i, j int) { planned[i], planned[j] = planned[j], planned[i] })
@@ -56,12 +56,12 @@ func TestRequestsUnderFaults(t *testing.T) {
 	})
 }
 
-// sendDuring starts a fault between two requests. After the takeover, the gateways that reach the
-// stores must respond exactly as etcd does.
+// sendDuring starts a fault between two requests. After the takeover, the gateways that run
+// must respond exactly as etcd does.
 func (c faultyComparison) sendDuring(f faults.Fault) {
-	var hit int
+	var hit []int
 	require.NoError(c.t, c.keyspace.Inject(c.ctx, f, func(o faults.Outage) {
-		hit = o.Hit[0]
+		hit = o.Hit
 		for range 100 {
 			request := c.request()
 			got, err := c.send(pick(c.generator, o.Serving...), request)
@@ -69,8 +69,8 @@ func (c faultyComparison) sendDuring(f faults.Fault) {
 		}
 	}))
 
-	if f.Action == faults.Kill {
-		c.reconnect(hit)
+	for _, killed := range hit {
+		c.reconnect(killed)
 	}
 }
 
@@ -82,9 +82,12 @@ func (c faultyComparison) interruptRequests(f faults.Fault) {
 	cluster.DelayZones(20*time.Millisecond, cluster.Hosts[0])
 	defer cluster.DelayZones(0, cluster.Hosts[0])
 
-	var hit int
+	var hit []int
+	var serving int
 	ended := make(chan error, 1)
-	go func() { ended <- c.keyspace.Inject(c.ctx, f, func(o faults.Outage) { hit = o.Hit[0] }) }()
+	go func() {
+		ended <- c.keyspace.Inject(c.ctx, f, func(o faults.Outage) { hit, serving = o.Hit, o.Serving[0] })
+	}()
 
 	var request proto.Message
 	var gateway int
@@ -100,19 +103,18 @@ func (c faultyComparison) interruptRequests(f faults.Fault) {
 	}
 	require.NoError(c.t, <-ended)
 
-	// The term has ended, so the outcome is final. If the old sequencer still carried out a forwarded
+	// The fault has ended, so the outcome is final. If the old sequencer still carried out a forwarded
 	// write, the next responses would differ from etcd's.
 	if failure != nil {
-		applied := c.resolve(request, (hit+1)%len(c.clients))
+		applied := c.resolve(request, serving)
 		c.t.Logf("%T at gateway-%d: %v; applied: %v", request, gateway+1, failure, applied)
 
-		disconnected := f.Action == faults.Kill && gateway == hit
-		if !isOutcomeUnknown(failure) && !disconnected {
+		if !isOutcomeUnknown(failure) && !slices.Contains(hit, gateway) {
 			require.False(c.t, applied, "clients repeat a write after Unavailable")
 		}
 	}
-	if f.Action == faults.Kill {
-		c.reconnect(hit)
+	for _, killed := range hit {
+		c.reconnect(killed)
 	}
 }
 

@@ -54,8 +54,8 @@ func TestWatchesOfADeletionThatExceedsAResponse(t *testing.T) {
 	const keys = 400
 	d := deployWithoutGateways(t)
 	d.memory = 64 << 20
-	d.addGateway("")
-	d.addGateway("")
+	d.addGateway()
+	d.addGateway()
 	d.fill(keys, largePair)
 
 	// receive requires the deletions from a key on, and returns the number of responses.

@@ -34,15 +34,10 @@ type deployment struct {
 	clients  []*clientv3.Client // one for each gateway
 }
 
-// unreachable is the advertised address of gateways that must write by themselves.
-const unreachable = "127.0.0.1:0"
-
-func deploy(t *testing.T) *deployment { return deployAdvertising(t, "") }
-
-func deployAdvertising(t *testing.T, addr string) *deployment {
+func deploy(t *testing.T) *deployment {
 	d := deployWithoutGateways(t)
-	d.addGateway(addr)
-	d.addGateway(addr)
+	d.addGateway()
+	d.addGateway()
 	return d
 }
 
@@ -64,10 +59,10 @@ func deployWithoutGateways(t *testing.T) *deployment {
 	return d
 }
 
-func (d *deployment) addGateway(advertised string) {
+func (d *deployment) addGateway(options ...grpc.DialOption) {
 	server, err := gateway.Start(d.ctx, gateway.Options{
 		Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()}, Timeout: time.Minute, Memory: d.memory,
-		Etcd: []gateway.EtcdEndpoint{{Keyspace: "etcd", Addr: "127.0.0.1:0"}}, AdvertiseAddr: advertised,
+		Etcd: []gateway.EtcdEndpoint{{Keyspace: "etcd", Addr: "127.0.0.1:0"}}, Client: client.Options{DialOptions: options},
 	})
 	require.NoError(d.t, err)
 	d.t.Cleanup(server.Close)

@@ -14,5 +14,5 @@
 // against its core.Catalog, which has the rules for an outage. A schedulerPoller renews the catalog
 // every second, and then ends the streams and waiting locks that are no longer allowed.
 //
-// A sequencer trusts these checks for the calls that other gateways forward to it (peers.go).
+// A sequencer trusts these checks for the calls that the gateway forwards to it (links.go).
 package etcdapi

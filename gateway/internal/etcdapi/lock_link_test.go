@@ -3,62 +3,49 @@ package etcdapi_test
 import (
 	"bytes"
 	"context"
-	"io"
-	"net"
+	"errors"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 )
 
-// breakingLink is a proxy in front of a sequencer. Once it is armed, it ends the connection instead of
+// breakingLink intercepts a gateway's link to its sequencer. Once it is armed, it fails instead of
 // passing on the next call that contains some bytes.
 type breakingLink struct {
-	net.Listener
 	trigger []byte
 	armed   atomic.Bool
 }
 
-func (l *breakingLink) serve(sequencer string) {
-	for {
-		near, err := l.Accept()
-		if err != nil {
-			return
-		}
-		go l.relay(near, sequencer)
-	}
+type breakingStream struct {
+	grpc.ClientStream
+	*breakingLink
 }
 
-func (l *breakingLink) relay(near net.Conn, sequencer string) {
-	defer func() { _ = near.Close() }()
-	far, err := new(net.Dialer).DialContext(context.Background(), "tcp", sequencer)
-	if err != nil {
-		return
-	}
-	defer func() { _ = far.Close() }()
-	go func() { _, _ = io.Copy(near, far) }()
+func (l *breakingLink) intercept(
+	ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	stream, err := open(ctx, desc, conn, method, options...)
+	return breakingStream{stream, l}, err
+}
 
-	for buffer := make([]byte, 64<<10); ; {
-		n, err := near.Read(buffer)
-		if err != nil || bytes.Contains(buffer[:n], l.trigger) && l.armed.Swap(false) {
-			return
-		}
-		_, _ = far.Write(buffer[:n])
+func (s breakingStream) SendMsg(m any) error {
+	if chunk, _ := m.(*sequencerpb.Chunk); bytes.Contains(chunk.GetData(), s.trigger) && s.armed.Swap(false) {
+		return errors.New("the link has broken")
 	}
+	return s.ClientStream.SendMsg(m)
 }
 
 func TestWaiterLeavesWhileItsSequencerFails(t *testing.T) {
 	t.Parallel()
 	for name, request := range waits {
-		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = listener.Close() })
-
-		d, link := deployWithoutGateways(t), &breakingLink{Listener: listener, trigger: []byte(name)}
-		d.addGateway(link.Addr().String())
-		go link.serve(d.gateways[0].Addr())
+		d, link := deployWithoutGateways(t), &breakingLink{trigger: []byte(name)}
+		d.addGateway()
 		owner, lease := d.grant(), d.grant()
-		d.addGateway("")
+		d.addGateway(grpc.WithChainStreamInterceptor(link.intercept))
 
 		require.NoError(t, <-d.begin(d.ctx, request(owner)))
 		ctx, cancel := context.WithCancel(d.ctx)
@@ -68,5 +55,6 @@ func TestWaiterLeavesWhileItsSequencerFails(t *testing.T) {
 		link.armed.Store(true)
 		cancel()
 		d.awaitKeys(name, 1)
+		require.False(t, link.armed.Load())
 	}
 }

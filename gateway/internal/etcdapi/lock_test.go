@@ -254,7 +254,7 @@ func TestAWaiterThatFailsRemovesItsKey(t *testing.T) {
 // A gateway that was paused learns of a cancellation only after the client has repeated its call.
 func TestALateCancellationLeavesTheHolderAlone(t *testing.T) {
 	t.Parallel()
-	d := deployAdvertising(t, unreachable) // so that the pause holds up the slow gateway's writes, and no others
+	d := deploy(t)
 
 	for name, request := range waits {
 		for _, slowCreates := range []bool{true, false} {
@@ -302,7 +302,7 @@ func (d *deployment) pausableGateway(pause *sync.RWMutex) (*gateway.Server, *grp
 	}
 
 	g, err := gateway.Start(d.ctx, gateway.Options{
-		Addr: "127.0.0.1:0", AdvertiseAddr: unreachable, Schedulers: []string{d.cluster.Endpoint()},
+		Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()},
 		Etcd:   []gateway.EtcdEndpoint{{Keyspace: "etcd", Addr: "127.0.0.1:0"}},
 		Client: client.Options{DialOptions: []grpc.DialOption{grpc.WithChainStreamInterceptor(intercept)}},
 	})

@@ -16,9 +16,8 @@ type metrics struct {
 	requests  *prometheus.CounterVec
 	durations *prometheus.HistogramVec
 
-	rounds, commits, conflicts, folds, reloads, expired, panics, forwarded *prometheus.CounterVec
-	serving, noSpace, revision, compacted, tail, streams, watches          *prometheus.GaugeVec
-	sequencer, contested                                                   *prometheus.GaugeVec
+	rounds, reloads, panics, forwarded                            *prometheus.CounterVec
+	serving, noSpace, revision, compacted, tail, streams, watches *prometheus.GaugeVec
 }
 
 func newMetrics(r *prometheus.Registry) *metrics {
@@ -40,19 +39,13 @@ func newMetrics(r *prometheus.Registry) *metrics {
 			Buckets: prometheus.ExponentialBuckets(0.000125, 2, 19),
 		}, []string{"keyspace", "call"}),
 
-		rounds:    counter("rounds_total", "Reads of the keyspace's journal. Each serves all reads that wait."),
-		commits:   counter("commits_total", "Batches of writes that the gateway has added to the journal."),
-		conflicts: counter("conflicts_total", "Batches that were repeated because another gateway had written first."),
-		folds:     counter("folds_total", "Times that the gateway has copied the journal's changes to the keys."),
+		rounds:    counter("rounds_total", "Reads of the keyspace's journal. Reads need one only if the sequencer cannot confirm the gateway's state."),
 		reloads:   counter("reloads_total", "Times that the gateway has loaded the keyspace's state anew."),
-		expired:   counter("expired_leases_total", "Expired leases that the gateway has deleted."),
 		forwarded: counter("forwarded_total", "Calls that the gateway has sent to the keyspace's sequencer."),
-		panics: counter("panics_total", "Panics during the evaluation of requests. The cause is a bug, "+
-			"or a transaction that changes a key twice. The gateway logs at most one a minute for each keyspace."),
+		panics: counter("panics_total", "Panics during the evaluation of reads. The cause is a bug. "+
+			"The gateway logs at most one a minute for each keyspace."),
 
 		serving:   gauge("serving", "1 if the gateway can serve the keyspace, and otherwise 0. A dropped keyspace has no series."),
-		sequencer: gauge("sequencer", "1 if the gateway orders the keyspace's writes, and otherwise 0."),
-		contested: gauge("contested", "1 while gateways of the keyspace cannot reach each other, and otherwise 0."),
 		noSpace:   gauge("no_space", "1 if puts are rejected because the keyspace is near its quota, and otherwise 0."),
 		revision:  gauge("revision", "The newest revision that the gateway knows."),
 		compacted: gauge("compacted_revision", "The revision of the last compaction."),
@@ -103,7 +96,7 @@ func (s *Server) sampleMetrics() {
 // forget removes the series that describe the state of a keyspace.
 func (m *metrics) forget(name string) {
 	for _, g := range []*prometheus.GaugeVec{
-		m.serving, m.noSpace, m.revision, m.compacted, m.tail, m.streams, m.watches, m.sequencer, m.contested,
+		m.serving, m.noSpace, m.revision, m.compacted, m.tail, m.streams, m.watches,
 	} {
 		g.DeleteLabelValues(name)
 	}
@@ -123,26 +116,18 @@ func (m *metrics) sample(e *endpoint) {
 	b := v.binding
 	if b == nil {
 		set(m.serving, 0)
-		set(m.sequencer, 0)
-		set(m.contested, 0)
 		set(m.tail, 0)
 		return
 	}
 
 	head, stats := b.store.Head(), b.store.Stats()
 	set(m.serving, oneIf(v.err == nil && head.Err == nil && head.Revision > 0))
-	set(m.sequencer, oneIf(stats.Sequencer && head.Err == nil))
-	set(m.contested, oneIf(stats.Contested))
 	set(m.revision, head.Revision)
 	set(m.compacted, max(head.Compacted, 0))
 	set(m.tail, int64(stats.TailBytes))
 
 	add(m.rounds, stats.Rounds-b.counted.Rounds)
-	add(m.commits, stats.Commits-b.counted.Commits)
-	add(m.conflicts, stats.Conflicts-b.counted.Conflicts)
-	add(m.folds, stats.Folds-b.counted.Folds)
 	add(m.reloads, stats.Reloads-b.counted.Reloads)
-	add(m.expired, stats.ExpiredLeases-b.counted.ExpiredLeases)
 	add(m.panics, stats.Panics-b.counted.Panics)
 	add(m.forwarded, stats.Forwarded-b.counted.Forwarded)
 	b.counted = stats

@@ -37,8 +37,8 @@ type Options struct {
 	Idle      time.Duration // after which an HTTP connection without requests is closed
 	Stall     time.Duration // allowed for each piece of a message
 
-	PeerAddr   string // at which other gateways reach ServePeer
-	CacheBytes int    // for keys; each endpoint gets an equal share
+	CacheBytes int                          // for keys; each endpoint gets an equal share
+	Sequencers func() *etcdstore.Sequencers // see etcdstore.LinkOptions.Local; may be nil
 
 	// Follow is called with each catalog before the endpoints see it. Only it may call Add and Remove,
 	// and not once Stop has been called.
@@ -64,7 +64,7 @@ type Server struct {
 	current         atomic.Pointer[[]*endpoint] // a change replaces the slice
 	schedulerPoller *schedulerPoller
 	published       atomic.Pointer[keyspace.Catalog] // from which the endpoints last got their views
-	peers           *etcdstore.Peers
+	links           *etcdstore.Links
 	linked          atomic.Bool // the opposite of SetCutOff's argument
 	gathering       sync.Mutex  // held while the metrics of all keyspaces are in memory
 	snapshots       *snapshots
@@ -78,7 +78,7 @@ type Server struct {
 func Start(o Options) *Server {
 	s := &Server{o: o, metrics: newMetrics(o.Registry)}
 	s.snapshots = newSnapshots()
-	s.peers = s.newPeers()
+	s.links = s.newLinks()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.schedulerPoller = newSchedulerPoller(s)
 
@@ -141,11 +141,6 @@ func (s *Server) Stop(ctx context.Context) {
 
 	// The stores stay open meanwhile, so that a lock that has waited can delete its key.
 	var draining sync.WaitGroup
-	draining.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
-		defer cancel()
-		s.peers.Leave(ctx)
-	})
 	for _, e := range s.endpoints() {
 		draining.Go(func() { e.drain(ctx) })
 	}

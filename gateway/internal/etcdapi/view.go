@@ -43,9 +43,9 @@ type bindingKey struct {
 	keyspaceID uint32
 	user       caller.Identity
 
-	// Deletions, renewals and compactions are puts to the journal, which stores reject in a full
-	// keyspace. It could then never shrink. So the gateway uses an administrator's exemption from the
-	// quota for that time, and checkSpace alone keeps the clients' puts out.
+	// Beside a store of 0.6.0 the gateway commits its own writes, also deletions, renewals and
+	// compactions. They are puts to the journal, which stores reject in a full keyspace. So the gateway
+	// uses an administrator's exemption from the quota, and checkSpace alone keeps the clients' puts out.
 	exempt bool
 }
 
@@ -85,7 +85,7 @@ func (e *endpoint) viewOf(ctx context.Context, c *keyspace.Catalog) *view {
 
 	last := e.view.Load()
 	next := &view{catalog: c, keyspace: k, binding: last.binding, limiter: limiterFor(k.Quota, last.limiter)}
-	key := bindingKey{keyspaceID: k.ID, user: e.forwardedUser(c.Roles), exempt: k.Full}
+	key := bindingKey{keyspaceID: k.ID, user: e.server.forwardedUser(c.Roles), exempt: k.Full}
 	if next.binding == nil || next.binding.bindingKey != key {
 		var err error
 		if next.binding, err = e.bind(ctx, key); err != nil {
@@ -125,9 +125,9 @@ func (e *endpoint) checkServable(c *keyspace.Catalog, k *keyspace.Keyspace) erro
 
 // forwardedUser returns whom the gateway names to the stores. An administrator needs no grant, so
 // leases expire and readers are served whichever user loses a permission.
-func (e *endpoint) forwardedUser(roles *keyspace.Roles) caller.Identity {
+func (s *Server) forwardedUser(roles *keyspace.Roles) caller.Identity {
 	switch {
-	case !e.server.o.TLS.Enabled():
+	case !s.o.TLS.Enabled():
 		return caller.Identity{}
 	case len(roles.Admins) > 0:
 		return caller.Named(slices.Min(roles.Admins)) // schedulers may list them in different orders
@@ -155,7 +155,7 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 
 	store := etcdstore.Open(etcdstore.Options{
 		Keyspace: e.Keyspace, Client: kv, Scheduler: s.o.Scheduler, LifeTime: e.lifeTime, Logger: e.log,
-		CacheBytes: s.cacheShare(), Peers: s.peers,
+		CacheBytes: s.cacheShare(), Links: s.links, Patience: o.Budget,
 	})
 	open, end := context.WithCancel(s.ctx)
 	s.tasks.Go(func() {
@@ -201,7 +201,6 @@ func (e *endpoint) publish(next *view) {
 	last := e.view.Swap(next)
 	e.recheckParked()
 	if last.binding != nil && last.binding != next.binding {
-		last.binding.store.Resign()
 		last.binding.retire()
 	}
 

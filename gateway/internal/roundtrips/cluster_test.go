@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -18,9 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/raftstore/region"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -35,14 +32,14 @@ func key(n int) []byte { return fmt.Appendf(nil, "%02d/%03d", n%regions, n) }
 
 type cluster struct {
 	network
-	stores  []*node.Node
+	stores  []*store
 	kv      *client.Client
 	gateway *core.Service
 	weather *weather // disturbs the messages of etcd's gateways; nil if all arrive
 
-	protocol client.Protocol // of the commits of etcd's gateways
-
-	newClient func() *client.Client
+	newClient   func() *client.Client
+	scheduler   *scheduler.Client
+	dialOptions []grpc.DialOption
 }
 
 // inVirtualTime runs a test with a cluster that has one region.
@@ -60,10 +57,14 @@ func start(t *testing.T) *cluster {
 	t.Cleanup(func() { pass(time.Minute) }) // for the last timers of the servers
 	c.startScheduler(t)
 	for i := range 3 {
-		c.startStore(t, fmt.Sprint("127.0.0.1:", 2+i))
+		c.addStore(t, fmt.Sprint("127.0.0.1:", 2+i))
 	}
 	for _, s := range c.stores {
-		wait.Until(t, "a store is ready", s.Ready)
+		s.start(t)
+		t.Cleanup(func() { s.kill(t) })
+	}
+	for _, s := range c.stores {
+		wait.Until(t, "a store is ready", s.running.Load().Ready)
 	}
 
 	dial := []grpc.DialOption{grpc.WithContextDialer(c.dial), grpc.WithTransportCredentials(insecure.NewCredentials())}
@@ -73,6 +74,7 @@ func start(t *testing.T) *cluster {
 	_, err = s.DecideKind(t.Context(), kind.Transactional)
 	require.NoError(t, err)
 
+	c.scheduler, c.dialOptions = s, dial
 	c.newClient = func() *client.Client { return client.New(client.Scheduler(s), client.Options{DialOptions: dial}) }
 	c.kv = c.newClient()
 	t.Cleanup(c.kv.Close)
@@ -92,39 +94,11 @@ func (c *cluster) startScheduler(t *testing.T) {
 	t.Cleanup(func() { assert.NoError(t, s.Close(context.Background())) })
 }
 
-func (c *cluster) startStore(t *testing.T, addr string) {
-	config := node.DefaultConfig()
-	config.Storage.DataDir, config.Storage.ReserveSpace, config.Storage.Engine = t.TempDir(), 0, "pebble"
-	config.Storage.MemoryLimit = node.DefaultMemoryLimit(&config, 4)
-	config.Server.Addr, config.Server.StatusAddr = addr, ""
-	config.PD.Endpoints = []string{schedulerAddr}
-
-	host := node.Host{Listen: c.listen, Dial: c.dial, FS: emptyDisk{vfs.NewMem()}}
-	s, err := node.Start(t.Context(), node.Options{Config: config, Host: host})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, s.Kill(context.Background())) })
-	c.stores = append(c.stores, s)
-}
-
-// emptyDisk is a file system that always has free space.
-type emptyDisk struct{ vfs.FS }
-
-func (emptyDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	return vfs.DiskUsage{TotalBytes: 1 << 40, AvailBytes: 1 << 40}, nil
-}
-
-// split asks each store to split the first region, which only its leader does.
-func (c *cluster) split(ctx context.Context) (err error) {
+// split divides the first region.
+func (c *cluster) split(ctx context.Context) error {
 	var borders [][]byte
 	for n := 1; n < regions; n++ {
 		borders = append(borders, mvcc.EncodeKey(key(n)))
 	}
-
-	for _, s := range c.stores {
-		r := s.Store().RegionFor(nil)
-		if _, err = s.Store().Split(ctx, region.Ref{Region: r.GetId(), Epoch: region.EpochOf(r)}, borders); err == nil {
-			break
-		}
-	}
-	return err
+	return c.splitAt(ctx, borders...)
 }

@@ -7,19 +7,22 @@
 //
 // # The exploration of the sequencer
 //
-// TestExploration runs the etcdstore.Store of three gateways under clients that read, put, compare
-// and swap, hold leases, compact and watch. A seed draws the requests and these faults:
+// TestExploration runs the etcdstore.Store of three gateways, of which two call a store directly. Their
+// clients read, list, put, compare and swap, hold leases, compact and watch. In every fourth seed, a
+// further Store commits its own writes, like a gateway of 0.6.0. A seed draws the requests and these faults:
 //
-//   - Messages between gateways are lost, late or repeated. The protocol relies on TCP in two cases: a
-//     forwarded write is never repeated, and the probe of a link is never lost while that link lasts.
-//   - A gateway's requests to a store are lost, late or repeated, and the responses are lost or late.
-//   - Gateways crash, stop, and lose their links to each other or to the cluster.
-//   - Gateways pause, so that they neither send nor receive. Unlike those of a stopped process, their
-//     timers continue. The tests in tests/etcd/judges stop real processes.
+//   - Stores crash, stop, and lose their links to each other or to the gateways.
+//   - The journal's region splits, changes its leader, and rejects single entries.
+//   - The messages of links are lost, late or repeated, except where the protocol relies on TCP.
+//   - A gateway's other requests to a store are lost, late or repeated, and the responses are lost or late.
+//   - Gateways crash, and lose their links. Unlike those of a stopped process, their timers continue
+//     meanwhile. The tests in tests/etcd/judges stop real processes.
 //
 // The history must be linearizable, by the checker of tests/cluster. No lease may end before a time
 // that its holder was promised. All gateways must report the same events, in which each put appears
-// as its response has said, and at most once. After the faults every gateway must write again.
+// as its response has said, and at most once. Each list must agree with those events. A snapshot of the
+// journal, as a backup takes it, must have all earlier writes and never change. After the faults every
+// gateway must write again.
 //
 // Go's scheduler chooses the order of goroutines, so a seed repeats its faults only roughly. Run a
 // seed that has failed several times. `make campaign NAME=sequencer-sim` runs many seeds, and

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -34,6 +35,7 @@ type exploration struct {
 	ledger  *ledger
 	history *histories.History
 	tally   *tally
+	clients []*host // all that take requests
 }
 
 // tally counts what has happened in all seeds.
@@ -60,9 +62,10 @@ func (t *tally) requireCoverage(test *testing.T, seeds int64) {
 			}
 		}
 	}
-	demand(3, seeds*10, "operations", "revisions", "forwarded calls", "unknown outcomes", "renewals")
-	demand(3, seeds/3, "crashes", "pauses", "lost messages", "late messages", "repeated messages", "frames served apart")
-	demand(20, seeds/4, "cuts", "compactions", "expired leases", "conflicts", "lost frames", "late frames")
+	demand(3, seeds*10, "operations", "revisions", "forwarded calls", "unknown outcomes", "renewals", "lists", "snapshots")
+	demand(3, seeds/3, "rejected entries", "lost messages", "late messages", "repeated messages", "frames served apart")
+	demand(20, seeds/4, "stops of stores", "crashes of stores", "cuts of stores", "transfers", "splits", "compactions",
+		"crashes of gateways", "cuts of gateways", "commits of other writers", "ended leases", "lost frames", "late frames")
 }
 
 // The package comment describes this test.
@@ -89,9 +92,13 @@ func explore(t *testing.T, seed uint64, sum *tally) {
 
 		x := &exploration{seed: seed, ledger: newLedger(t), history: history, tally: sum}
 		x.leaseHistory = watchLeases(startGateways(t, c), x.ledger.observe)
+		if x.clients = x.hosts; seed%4 == 0 {
+			x.clients = append(slices.Clone(x.hosts), x.add(&host{addr: "another writer", byItself: true}))
+		}
 		x.storm()
 		x.requireRecovery()
 		x.ledger.checkPuts()
+		x.ledger.checkLists()
 		x.count()
 	})
 
@@ -128,56 +135,20 @@ func (x *exploration) storm() {
 		start(func(c etcdClient) { c.holdLeases(ctx) })
 	}
 	start(func(c etcdClient) { c.compact(ctx) })
+	start(func(c etcdClient) { c.takeSnapshots(ctx) })
+	for range 3 {
+		start(func(c etcdClient) { c.list(ctx) })
+	}
+
+	start(func(c etcdClient) { x.disturbStores(ctx, c.random) })
+	start(func(c etcdClient) { x.disturbJournal(ctx, c.random) })
 	for _, h := range x.hosts {
-		start(func(c etcdClient) { x.disturb(ctx, h, c.random) })
+		start(func(c etcdClient) { x.disturbGateway(ctx, h, c.random) })
 	}
 
 	x.weather.stormy.Store(true)
 	tasks.Wait()
 	x.weather.stormy.Store(false)
-}
-
-// disturb strikes a host now and then, and more often while its gateway is the sequencer. The faults
-// of different hosts overlap.
-func (x *exploration) disturb(ctx context.Context, h *host, r *rand.Rand) {
-	for pass(upTo(r, 3*time.Second)); ctx.Err() == nil; pass(upTo(r, 3*time.Second)) {
-		p, lasting := h.running.Load(), upTo(r, 500*time.Millisecond<<r.IntN(5))
-		if !p.Stats().Sequencer && r.IntN(5) > 0 {
-			continue
-		}
-
-		switch r.IntN(7) {
-		case 0:
-			brief, cancel := context.WithTimeout(ctx, 2*time.Second)
-			p.peers.Leave(brief)
-			cancel()
-			x.restart(h, "stops", 0)
-		case 1, 2:
-			x.restart(h, "crashes", lasting)
-		case 3, 4:
-			x.holdUp("pauses", lasting, &h.toCluster, &h.toPeers)
-		case 5:
-			x.holdUp("cuts", lasting, &h.toCluster)
-		case 6:
-			x.holdUp("cuts", lasting, &h.toPeers)
-		}
-	}
-}
-
-func (x *exploration) restart(h *host, fault string, down time.Duration) {
-	x.tally.add(fault, 1)
-	x.countGateway(h)
-	h.running.Load().kill()
-	pass(down)
-	x.start(h)
-}
-
-func (x *exploration) holdUp(fault string, d time.Duration, valves ...*valve) {
-	x.tally.add(fault, 1)
-	for _, v := range valves {
-		v.closeFor(d)
-	}
-	pass(d)
 }
 
 // requireRecovery checks that all gateways write again, that the abandoned leases end, and that the
@@ -220,16 +191,22 @@ func (x *exploration) count() {
 		x.tally.add(name+" frames", x.weather.stores.met[f].Load())
 	}
 	x.tally.add("frames served apart", x.weather.servedApart.Load())
-	for _, h := range x.hosts {
+	for _, h := range x.clients {
 		x.countGateway(h)
 	}
+	for _, s := range x.stores {
+		stats, _ := s.sequencerStats()
+		assert.Zero(x.t, stats.Panics)
+		x.tally.add("rejected entries", s.dropped.Load())
+	}
+	x.tally.add("ended leases", int64(x.countEnded()))
 	x.tally.add("revisions", x.ledger.watched())
 }
 
 func (x *exploration) countGateway(h *host) {
 	s := h.running.Load().Stats()
 	x.tally.add("forwarded calls", int64(s.Forwarded))
-	x.tally.add("conflicts", int64(s.Conflicts))
-	x.tally.add("expired leases", int64(s.ExpiredLeases))
+	x.tally.add("commits of other writers", int64(s.Commits))
+	assert.True(x.t, h.byItself || s.Commits == 0, "%s has committed by itself", h.addr)
 	assert.Zero(x.t, s.Panics)
 }

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -95,6 +96,12 @@ func (l *leaseHistory) hasEnded(id int64) bool {
 	return !l.ended[id].IsZero()
 }
 
+func (l *leaseHistory) countEnded() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.ended)
+}
+
 // grant returns a lease that has a key.
 func (l *leaseHistory) grant(ctx context.Context, h *host, ttl int64) (id int64, _ error) {
 	sent := time.Now()
@@ -119,8 +126,8 @@ func (l *leaseHistory) renew(ctx context.Context, h *host, id int64) (alive bool
 	return true, nil
 }
 
-// keepAlive renews a lease as etcd's client does. It leaves a gateway only if that is down, or cut
-// off from the cluster.
+// keepAlive renews a lease as etcd's client does. It leaves a gateway only if that is down, or reports
+// that it has no leader.
 func (l *leaseHistory) keepAlive(ctx context.Context, at int, id, ttl int64) {
 	for ctx.Err() == nil {
 		h := l.hosts[at%len(l.hosts)]
@@ -133,7 +140,7 @@ func (l *leaseHistory) keepAlive(ctx context.Context, at int, id, ttl int64) {
 			return
 		case err == nil:
 			pass(time.Duration(ttl) * time.Second / 3)
-		case h.running.Load().ctx.Err() != nil || h.toCluster.remaining() > 0:
+		case h.running.Load().ctx.Err() != nil || h.running.Load().Head().Err != nil:
 			at++
 		}
 		pass(roundTrip)
@@ -175,8 +182,7 @@ func TestNoLeaseEndsEarly(t *testing.T) {
 		random := rand.New(rand.NewPCG(0, *seed))
 		for _, i := range random.Perm(*faultRounds * len(faults)) {
 			pass(time.Duration(2000+random.IntN(8000)) * time.Millisecond)
-			sequencer, _ := l.roles()
-			faults[i%len(faults)].strike(l.gateways, sequencer)
+			faults[i%len(faults)].strike(l.gateways, l.sequencer())
 		}
 		pass(5 * time.Second)
 		stop()
@@ -191,14 +197,13 @@ func TestAbandonedLeaseEndsWhileTheSequencerKeepsChanging(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		const ttl = 15
 		l := watchLeases(startGateways(t, c))
-		for _, f := range faults {
+		for _, f := range slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !f.orderly }) {
 			id, err := l.grant(t.Context(), l.hosts[0], ttl)
 			require.NoError(t, err)
 
 			for abandoned := time.Now(); !l.hasEnded(id); pass(2 * time.Second) {
 				require.Less(t, time.Since(abandoned), 3*ttl*time.Second, f.name)
-				sequencer, _ := l.roles()
-				f.strike(l.gateways, sequencer)
+				f.strike(l.gateways, l.sequencer())
 			}
 		}
 	})
@@ -207,8 +212,7 @@ func TestAbandonedLeaseEndsWhileTheSequencerKeepsChanging(t *testing.T) {
 func TestRenewalsInMemoryWriteNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		l := watchLeases(startGateways(t, c))
-		_, others := l.roles()
-		id, err := l.grant(t.Context(), others[0], 6)
+		id, err := l.grant(t.Context(), l.hosts[0], 6)
 		require.NoError(t, err)
 
 		before := l.total()
@@ -220,7 +224,7 @@ func TestRenewalsInMemoryWriteNothing(t *testing.T) {
 		}
 		assert.Equal(t, before.Commits, l.total().Commits)
 
-		left, err := others[1].running.Load().LeaseTimeToLive(t.Context(), &pb.LeaseTimeToLiveRequest{ID: id})
+		left, err := l.hosts[1].running.Load().LeaseTimeToLive(t.Context(), &pb.LeaseTimeToLiveRequest{ID: id})
 		require.NoError(t, err)
 		assert.EqualValues(t, 2, left.TTL)
 
@@ -233,17 +237,17 @@ func TestRenewalWaitsOnASlowLink(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		const ttl, delay = 3, 6 * time.Second
 		l := watchLeases(startGateways(t, c))
-		sequencer, others := l.roles()
-		sequencer.toPeers.narrow.Store(true)
-		id, err := l.grant(t.Context(), others[0], ttl)
+		remote := l.hosts[2]
+		remote.toSequencer.narrow.Store(true)
+		id, err := l.grant(t.Context(), remote, ttl)
 		require.NoError(t, err)
 
 		large := &pb.PutRequest{Key: []byte("k"), Value: make([]byte, narrowBytes*(delay/roundTrip))}
-		go func() { _, _ = others[0].running.Load().Put(t.Context(), large) }()
+		go func() { _, _ = remote.running.Load().Put(t.Context(), large) }()
 		pass(time.Second)
 
 		sent := time.Now()
-		alive, err := l.renew(t.Context(), others[0], id)
+		alive, err := l.renew(t.Context(), remote, id)
 		require.NoError(t, err)
 		require.Greater(t, time.Since(sent), ttl*time.Second)
 		require.True(t, alive)

@@ -23,11 +23,15 @@ type ledger struct {
 	next     map[*host]int64  // the revision that each watch waits for
 	written  map[string]int64 // the revision of each value, according to the events
 	promised map[string]int64 // the same according to the responses; 0 if the put has had no effect
+
+	changes []*mvccpb.Event               // like events
+	lists   map[int64][]map[string]string // the responses with all keys, by revision
 }
 
 func newLedger(t *testing.T) *ledger {
 	return &ledger{
 		t: t, next: make(map[*host]int64), written: make(map[string]int64), promised: make(map[string]int64),
+		lists: make(map[int64][]map[string]string),
 	}
 }
 
@@ -81,6 +85,7 @@ func (l *ledger) noteEvent(e *mvccpb.Event) {
 		assert.Zero(l.t, l.written[value], "the put of %q has taken effect again at revision %d", value, revision)
 		l.written[value] = revision
 	}
+	l.changes = append(l.changes, e)
 	l.events, l.newest = append(l.events, text), max(l.newest, revision)
 }
 
@@ -106,6 +111,36 @@ func (l *ledger) checkPuts() {
 	for value, revision := range l.promised {
 		if !assert.Equal(l.t, revision, l.written[value], "the revision of %q in its response, and in the events", value) {
 			return
+		}
+	}
+}
+
+// noteList records all keys of a revision.
+func (l *ledger) noteList(revision int64, kvs []*mvccpb.KeyValue) {
+	keys := make(map[string]string)
+	for _, kv := range kvs {
+		keys[string(kv.Key)] = string(kv.Value)
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lists[revision] = append(l.lists[revision], keys)
+}
+
+// checkLists must follow the last event.
+func (l *ledger) checkLists() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	keys := make(map[string]string)
+	for _, e := range l.changes {
+		if keys[string(e.Kv.Key)] = string(e.Kv.Value); e.Type == mvccpb.Event_DELETE {
+			delete(keys, string(e.Kv.Key))
+		}
+		for _, listed := range l.lists[e.Kv.ModRevision] {
+			if !assert.Equal(l.t, keys, listed, "the keys of revision %d in the events, and in a response", e.Kv.ModRevision) {
+				return
+			}
 		}
 	}
 }

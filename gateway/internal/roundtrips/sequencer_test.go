@@ -2,7 +2,9 @@ package roundtrips
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -11,13 +13,16 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/flotillakv/flotilla/etcd/etcdstore"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-func TestRoundTripsOfEtcdWrites(t *testing.T) {
+func TestRoundTripsOfEtcdRequests(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		g := startGateways(t, c)
-		sequencer, others := g.roles()
+		g.moveSequencer(g.stores[0])
+		local, others := g.hosts[0], g.hosts[1:]
 		trips := func(callers int, do call) int { return operation{callers: callers, call: do}.run(t) }
 		put := func(h *host) call {
 			return func(ctx context.Context, _ int) error {
@@ -25,11 +30,28 @@ func TestRoundTripsOfEtcdWrites(t *testing.T) {
 				return err
 			}
 		}
+		get := func(h *host) call {
+			return func(ctx context.Context, _ int) error {
+				_, err := h.running.Load().Range(ctx, &pb.RangeRequest{Key: []byte("k")})
+				return err
+			}
+		}
 
-		trips(1, put(sequencer))
-		assert.Equal(t, 3, trips(1, put(sequencer)), "a timestamp, the commit and its replication")
-		assert.Equal(t, 4, trips(1, put(others[0])), "and the way to the sequencer")
-		assert.Equal(t, sequencer.running.Load().Head().Revision, others[1].running.Load().Head().Revision, "by a push")
+		// Only the first of several writes may wait for its row, a timestamp and the lease.
+		tenTimes := func(callers int, do call) int {
+			return trips(callers, func(ctx context.Context, n int) (err error) {
+				for range 10 {
+					err = errors.Join(err, do(ctx, n))
+				}
+				return err
+			})
+		}
+		assert.LessOrEqual(t, tenTimes(1, put(local)), 13, "only the replication")
+		assert.LessOrEqual(t, tenTimes(3, put(local)), 13, "several entries are in flight")
+		assert.LessOrEqual(t, tenTimes(1, put(others[0])), 30, "the way to the sequencer, and a timestamp after that pause")
+		assert.Equal(t, local.running.Load().Head().Revision, others[1].running.Load().Head().Revision, "by a push")
+		assert.Equal(t, 0, tenTimes(1, get(local)), "the lease")
+		assert.Equal(t, 10, tenTimes(1, get(others[0])), "a question")
 
 		lock := func(ctx context.Context, n int) error {
 			own := &pb.PutRequest{Key: fmt.Appendf(nil, "%d/own", n)}
@@ -57,7 +79,7 @@ func TestRoundTripsOfEtcdWrites(t *testing.T) {
 		pass(5 * time.Second)
 		before := g.total()
 		pass(10 * time.Second)
-		assert.LessOrEqual(t, g.total().Rounds-before.Rounds, uint64(9), "idle gateways do not poll for their watches")
+		assert.LessOrEqual(t, g.total().Rounds-before.Rounds, uint64(12), "idle gateways do not poll for their watches")
 	})
 }
 
@@ -85,7 +107,8 @@ func TestWritesOutliveTheirSequencer(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		g := startGateways(t, c)
 		for _, f := range faults {
-			sequencer, others := g.roles()
+			sequencer := g.sequencer()
+			others := slices.DeleteFunc(slices.Clone(g.hosts), func(h *host) bool { return h.beside == sequencer })
 			ctx, stop := context.WithCancel(t.Context())
 			var writers sync.WaitGroup
 			for n := range 6 {
@@ -93,77 +116,118 @@ func TestWritesOutliveTheirSequencer(t *testing.T) {
 					pass(time.Duration(n) * roundTrip)
 					pause, unknown := keepWriting(ctx, t, others[n%2], fmt.Sprint(f.name, n))
 					assert.LessOrEqual(t, pause, f.pause+15*roundTrip, f.name)
-					assert.True(t, unknown == 0 || f.name != "stopped", "an orderly stop leaves no doubt")
+					assert.True(t, unknown == 0 || !f.orderly, "%s: an orderly change leaves no doubt", f.name)
 				})
 			}
 
 			pass(time.Second)
 			f.strike(g, sequencer)
 			pass(4 * time.Second)
-			before := g.total()
-			pass(time.Second)
-			assert.Equal(t, before.Conflicts, g.total().Conflicts, "%s: one gateway writes again", f.name)
 			stop()
 			writers.Wait()
 		}
 	})
 }
 
-func TestGatewaysThatCannotReachEachOtherSeeAllWrites(t *testing.T) {
+// Stores of 0.6.0 have no sequencers.
+func TestGatewaysWriteByThemselvesBesideOlderStores(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		g := startGateways(t, c)
-		for _, h := range g.hosts {
-			h.toPeers.closeFor(time.Hour)
+		const ttl = 5
+		l := watchLeases(startGateways(t, c))
+		reserved, err := l.grant(t.Context(), l.hosts[0], ttl)
+		require.NoError(t, err)
+
+		l.olderStores.Store(true)
+		for _, h := range l.hosts {
+			h.running.Load().kill()
+			l.start(h)
 			defer h.running.Load().Follow()()
 		}
+		putEverywhere := func() {
+			for _, h := range l.hosts {
+				resp, err := h.put(t.Context(), "k", 0)
+				require.NoError(t, err)
 
-		pass(10 * time.Second)
-		for n := range 7 {
-			pass(4 * time.Second)
-			resp, err := g.hosts[n%3].put(t.Context(), "k", 0)
-			require.NoError(t, err)
-
-			pass(10 * roundTrip)
-			for _, h := range g.hosts {
-				assert.Equal(t, resp.Header.Revision, h.running.Load().Head().Revision)
-				assert.True(t, h.running.Load().Stats().Contested)
+				pass(10 * roundTrip)
+				for _, other := range l.hosts {
+					assert.GreaterOrEqual(t, other.running.Load().Head().Revision, resp.Header.Revision)
+				}
 			}
 		}
-		assert.Less(t, g.total().Commits, uint64(20), "they do not take the role from each other all the time")
+
+		putEverywhere()
+		pass(40 * time.Second)
+		assert.True(t, l.hasEnded(reserved), "an abandoned lease does not last until its stored deadline")
+
+		l.olderStores.Store(false)
+		pass(3 * time.Second)
+		own := func() (commits uint64) {
+			for _, h := range l.hosts {
+				commits += h.running.Load().Stats().Commits
+			}
+			return commits
+		}
+		before := own()
+		assert.Less(t, before, uint64(20), "they do not take the term from each other all the time")
+		putEverywhere()
+		assert.Equal(t, before, own())
 	})
 }
 
-func TestSequencerMovesToTheOnlyGatewayWithWrites(t *testing.T) {
+// A command, or a gateway of 0.6.0, writes to the journal without the sequencer.
+func TestSequencerSeesOtherWritersAtOnce(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		g := startGateways(t, c)
-		_, others := g.roles()
+		other := g.add(&host{byItself: true})
+		for _, h := range g.hosts {
+			written, err := other.put(t.Context(), "k", 0)
+			require.NoError(t, err)
 
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		defer cancel()
-		operation{callers: 8, call: func(_ context.Context, n int) error {
-			_, unknown := keepWriting(ctx, t, others[0], fmt.Sprint(n))
-			assert.Zero(t, unknown)
-			return nil
-		}}.run(t)
+			read, err := h.running.Load().Sync(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, written.Header.Revision, read.Revision)
+			pass(time.Second)
+		}
 
-		sequencer, _ := g.roles()
-		assert.Same(t, others[0], sequencer)
+		revision, err := etcdstore.Restart(t.Context(), g.rows)
+		require.NoError(t, err)
+		for _, h := range g.hosts {
+			written, err := h.put(t.Context(), "k", 0)
+			require.NoError(t, err)
+			require.Greater(t, written.Header.Revision, revision)
+		}
+	})
+}
+
+func TestJournalWhoseEndSpansTwoRegionsIsServed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		g := startGateways(t, c)
+		require.NoError(t, g.splitAt(t.Context(), g.encoded([]byte{etcdrow.History})))
+
+		for n := range 6 {
+			written, err := g.hosts[n%3].put(t.Context(), "k", 0)
+			require.NoError(t, err)
+			read, err := g.hosts[(n+1)%3].running.Load().Sync(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, written.Header.Revision, read.Revision)
+		}
 	})
 }
 
 // A client that has given up on a lock deletes its key, which must not be put after that.
 func TestCanceledWriteDoesNotFollowLaterOnes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		sequencer, others := startGateways(t, c).roles()
-		before := sequencer.running.Load().Head().Revision
-		sequencer.toCluster.closeFor(time.Second)
+		g := startGateways(t, c)
+		remote := g.hosts[2]
+		before := remote.running.Load().Head().Revision
 
+		// The cancellation arrives while the sequencer reads the row of the key.
 		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(5*roundTrip, cancel)
-		_, err := others[0].put(ctx, "k", 0)
+		time.AfterFunc(roundTrip/2, cancel)
+		_, err := remote.put(ctx, "k", 0)
 		require.ErrorIs(t, err, context.Canceled)
 
 		pass(2 * time.Second)
-		assert.Equal(t, before, sequencer.running.Load().Head().Revision)
+		assert.Equal(t, before, remote.running.Load().Head().Revision)
 	})
 }

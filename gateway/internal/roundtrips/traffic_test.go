@@ -1,9 +1,12 @@
 package roundtrips
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -26,7 +29,7 @@ func (c etcdClient) request(ctx context.Context) (*host, context.Context, contex
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, patience)
-	return c.hosts[c.random.IntN(len(c.hosts))], ctx, cancel
+	return c.clients[c.random.IntN(len(c.clients))], ctx, cancel
 }
 
 func (c etcdClient) Get(ctx context.Context, key []byte) (value []byte, found bool, _ error) {
@@ -103,6 +106,33 @@ func (c etcdClient) failedPut(value []byte, err error) error {
 
 	c.ledger.notePut(value, 0)
 	return err
+}
+
+// list reads all keys: alone, at an earlier revision, or in a transaction after a put, which may follow
+// entries in flight.
+func (c etcdClient) list(ctx context.Context) {
+	for ; ctx.Err() == nil; pass(upTo(c.random, 6*roundTrip)) {
+		all := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
+		if c.random.IntN(3) == 0 {
+			all.Revision = max(c.ledger.watched()-c.random.Int64N(5), 1)
+		}
+
+		txn := &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: all}}}}
+		if c.random.IntN(2) == 0 {
+			put := &pb.PutRequest{Key: fmt.Append(nil, "list/", c.random.IntN(4)), Value: fmt.Append(nil, c.random.Uint64())}
+			txn.Success = slices.Insert(txn.Success, 0, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+		}
+
+		h, ctx, cancel := c.request(ctx)
+		end := c.ledger.begin()
+		if resp, err := h.running.Load().Txn(ctx, txn); err == nil {
+			end(resp.Header.Revision)
+			kvs := resp.Responses[len(resp.Responses)-1].GetResponseRange().Kvs
+			c.ledger.noteList(cmp.Or(all.Revision, resp.Header.Revision), kvs)
+			c.tally.add("lists", 1)
+		}
+		cancel()
+	}
 }
 
 // holdLeases takes one lease after another, and renews each until a renewal comes too late.

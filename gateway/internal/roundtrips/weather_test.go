@@ -3,8 +3,8 @@ package roundtrips
 import (
 	"context"
 	"encoding/binary"
+	"io"
 	"math/rand/v2"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/etcd/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 )
 
 // fate is what happens to a message.
@@ -34,8 +34,7 @@ type odds struct {
 	met      [fates]atomic.Int64
 }
 
-// weather loses, delays and repeats the messages between gateways, and those between a gateway and
-// a store.
+// weather loses, delays and repeats the messages of links, and a gateway's other calls to a store.
 type weather struct {
 	network       *network
 	stormy        atomic.Bool
@@ -90,67 +89,97 @@ func upTo(r *rand.Rand, limit time.Duration) time.Duration {
 	return time.Duration(r.Int64N(int64(limit)))
 }
 
-// peerConn is one end of a link between gateways. Each Write must have whole messages.
-type peerConn struct {
-	net.Conn
-	weather  *weather
-	outgoing bool // it writes requests, and not responses
-
-	lastArrival atomic.Int64 // of its delayed messages, in Unix nanoseconds
+// linkConn is a gateway's end of a link. It disturbs the messages of both directions.
+type linkConn struct {
+	io.ReadWriteCloser
+	requests  *lossyWriter
+	responses *io.PipeReader
 }
 
-// onLink returns the connection itself if w is nil.
-func (w *weather) onLink(c net.Conn, outgoing bool) net.Conn {
-	if w == nil {
+// onLink returns the connection itself if that or w is nil.
+func (w *weather) onLink(c io.ReadWriteCloser) io.ReadWriteCloser {
+	if w == nil || c == nil {
 		return c
 	}
-	return &peerConn{Conn: c, weather: w, outgoing: outgoing}
+
+	responses, arrived := io.Pipe()
+	go func() {
+		_, err := io.Copy(w.newLossyWriter(arrived, sparesResponse), c)
+		arrived.CloseWithError(err)
+	}()
+	return &linkConn{c, w.newLossyWriter(c, sparesRequest), responses}
 }
 
-func (c *peerConn) Write(data []byte) (int, error) {
-	var punctual []byte
-	for rest := data; len(rest) > 0; {
-		size, header := binary.Uvarint(rest)
-		frame := rest[:header+int(size)]
-		rest = rest[len(frame):]
+func (c *linkConn) Read(p []byte) (int, error)  { return c.responses.Read(p) }
+func (c *linkConn) Write(p []byte) (int, error) { return c.requests.Write(p) }
 
-		f, delay := c.weather.draw(&c.weather.peers, func(f fate) bool { return c.spares(frame[header:], f) })
-		if f == delivered || f == repeated {
-			punctual = append(punctual, frame...)
-		}
-		if f == late || f == repeated {
-			c.writeAfter(delay, append([]byte(nil), frame...))
-		}
-	}
-
-	_, err := c.Conn.Write(punctual)
-	return len(data), err
+// Close ends the reads at once, but the store notices it only after the delayed messages.
+func (c *linkConn) Close() error {
+	time.AfterFunc(time.Until(time.Unix(0, c.requests.lastArrival.Load())), func() { _ = c.ReadWriteCloser.Close() })
+	return c.responses.Close()
 }
 
-// spares reports whether the protocol relies on TCP to keep a fate from a message. A forwarded write
-// would take effect twice. A probe that never returns makes its link count as slow for good, and the
-// sequencer would then end no lease.
-func (c *peerConn) spares(message []byte, f fate) bool {
-	if !c.outgoing {
-		var m sequencerpb.Response
-		return f == lost && proto.Unmarshal(message, &m) == nil && m.GetProbe() != nil
-	}
-
+// These report whether the protocol relies on TCP to keep a fate from a message. A forwarded write
+// would take effect twice. A probe that never returns makes
+// its link count as slow for good, and the sequencer would then end no lease. Only a subscription's
+// end makes a gateway look for another sequencer.
+func sparesRequest(message []byte, f fate) bool {
 	var m sequencerpb.Request
 	_ = proto.Unmarshal(message, &m) // the product has encoded it
 	isWrite := m.GetCall() != nil && m.GetCall().Method != sequencerpb.Method_RENEW
 	return f == repeated && isWrite || f == lost && m.GetEcho() != nil
 }
 
-func (c *peerConn) writeAfter(delay time.Duration, frame []byte) {
-	c.lastArrival.Store(max(c.lastArrival.Load(), time.Now().Add(delay+roundTrip).UnixNano()))
-	time.AfterFunc(delay, func() { _, _ = c.Conn.Write(frame) }) // or the other end has closed
+func sparesResponse(message []byte, f fate) bool {
+	var m sequencerpb.Response
+	_ = proto.Unmarshal(message, &m) // likewise
+	return f == lost && (m.GetProbe() != nil || m.GetEnded() != nil)
 }
 
-// Close ends the reads at once, but the other end notices it only after the delayed messages.
-func (c *peerConn) Close() error {
-	time.AfterFunc(time.Until(time.Unix(0, c.lastArrival.Load())), func() { _ = c.Conn.Close() })
-	return c.SetReadDeadline(time.Now())
+// lossyWriter divides its bytes into messages, and draws their fates.
+type lossyWriter struct {
+	weather *weather
+	to      io.Writer
+	spares  func([]byte, fate) bool
+
+	partial     []byte
+	writing     chan struct{} // a mutex that lets virtual time pass
+	lastArrival atomic.Int64  // of its delayed messages, in Unix nanoseconds
+}
+
+func (w *weather) newLossyWriter(to io.Writer, spares func([]byte, fate) bool) *lossyWriter {
+	return &lossyWriter{weather: w, to: to, spares: spares, writing: make(chan struct{}, 1)}
+}
+
+func (w *lossyWriter) Write(data []byte) (int, error) {
+	var punctual []byte
+	for w.partial = append(w.partial, data...); ; {
+		size, header := binary.Uvarint(w.partial)
+		if header <= 0 || len(w.partial) < header+int(size) {
+			return len(data), w.write(punctual)
+		}
+		frame := w.partial[:header+int(size)]
+		w.partial = w.partial[len(frame):]
+
+		f, delay := w.weather.draw(&w.weather.peers, func(f fate) bool { return w.spares(frame[header:], f) })
+		if f == delivered || f == repeated {
+			punctual = append(punctual, frame...)
+		}
+		if f == late || f == repeated {
+			w.lastArrival.Store(max(w.lastArrival.Load(), time.Now().Add(delay+roundTrip).UnixNano()))
+			time.AfterFunc(delay, func() { _ = w.write(frame) }) // or the other end has closed
+		}
+	}
+}
+
+func (w *lossyWriter) write(frames []byte) (err error) {
+	w.writing <- struct{}{}
+	defer func() { <-w.writing }()
+
+	if len(frames) > 0 {
+		_, err = w.to.Write(frames)
+	}
+	return err
 }
 
 // storeStream carries a gateway's frames of requests to a store, and the responses.

@@ -29,9 +29,9 @@ const (
 )
 
 // ErrSilent ends a link after Timeout.
-var ErrSilent = fmt.Errorf("the other gateway has sent nothing for %v", Timeout)
+var ErrSilent = fmt.Errorf("the other side has sent nothing for %v", Timeout)
 
-var errOverflow = errors.New("the other gateway does not read its messages")
+var errOverflow = errors.New("the other side does not read its messages")
 
 // Link is one end of a link. It is safe for concurrent use.
 type Link struct {

@@ -5,7 +5,6 @@
 // is silent, and what was sent during it arrives afterwards. It does not affect etcd's clients, so
 // they can still ask a gateway that has lost touch with the cluster.
 //
-// A fault of the sequencer hits the gateway that the journal names just before. With Takeover, it
-// fails unless the journal names another gateway while the fault lasts, and all gateways that reach
-// the stores accept writes again.
+// A fault of the sequencer hits the store that leads the journal just before. With Takeover, it fails
+// unless another store leads the journal while the fault lasts, and all gateways accept writes again.
 package faults

@@ -16,11 +16,11 @@ import (
 // An Action is what happens to a process.
 type Action string
 
-// The actions. The cuts are meant for gateways.
+// The actions.
 const (
 	Kill            Action = "killed" // SIGKILL, and a restart
 	Pause           Action = "paused" // SIGSTOP, and SIGCONT
-	CutFromGateways Action = "cut off from the other gateways"
+	CutFromGateways Action = "cut off from the gateways"
 	CutFromStores   Action = "cut off from the stores and schedulers"
 	CutFromAll      Action = "cut off from all servers"
 )
@@ -29,7 +29,7 @@ const (
 type Fault struct {
 	Action   Action
 	Target   Target
-	Takeover bool // Length counts from the time when another gateway has replaced the sequencer
+	Takeover bool // Length counts from the time when another store has replaced the sequencer
 	Length   time.Duration
 }
 
@@ -38,9 +38,10 @@ func (a Action) For(length time.Duration, target Target) Fault {
 	return Fault{Action: a, Target: target, Length: length}
 }
 
-// Takeovers returns a fault of the sequencer for each action, which outlasts the takeover by length.
+// Takeovers returns a fault of the sequencer for each action that deposes it. The fault outlasts the
+// takeover by length.
 func Takeovers(length time.Duration) (all []Fault) {
-	for _, action := range []Action{Kill, Pause, CutFromGateways, CutFromStores, CutFromAll} {
+	for _, action := range []Action{Kill, Pause, CutFromStores, CutFromAll} {
 		all = append(all, Fault{Action: action, Target: Sequencer, Takeover: true, Length: length})
 	}
 	return all
@@ -75,9 +76,9 @@ func (k *Keyspace) Inject(ctx context.Context, f Fault, during func(Outage)) err
 		err = errors.Join(err, r.Exited(), begin(r)) // a restart must not hide a crash
 	}
 
-	outage := k.Cluster.outage(f.Action, victims)
+	outage := k.Cluster.outage(victims)
 	if err == nil && f.Takeover {
-		err = k.awaitTakeover(ctx, f.Action, outage)
+		err = k.awaitTakeover(ctx, f.Action, victims[0])
 	}
 	if err == nil {
 		during(outage)
@@ -96,13 +97,11 @@ func (k *Keyspace) Inject(ctx context.Context, f Fault, during func(Outage)) err
 	return nil
 }
 
-func (c *Cluster) outage(a Action, victims []*process.Role) (o Outage) {
+func (c *Cluster) outage(victims []*process.Role) (o Outage) {
 	for i, g := range c.Gateways {
-		hit := slices.Contains(victims, g.Role)
-		if hit {
+		if slices.Contains(victims, g.Role) {
 			o.Hit = append(o.Hit, i)
-		}
-		if !hit || a == CutFromGateways {
+		} else {
 			o.Serving = append(o.Serving, i)
 		}
 	}

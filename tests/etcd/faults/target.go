@@ -19,10 +19,9 @@ type Target string
 
 // The targets.
 const (
-	Sequencer        Target = "the sequencer"
+	Sequencer        Target = "the sequencer" // the store that leads the journal
 	OneGateway       Target = "one gateway"
 	AllGateways      Target = "all gateways"
-	LeadingStore     Target = "the store that leads the journal"
 	AllStores        Target = "all stores"
 	LeadingScheduler Target = "the leading scheduler"
 	AllSchedulers    Target = "all schedulers"
@@ -54,9 +53,6 @@ func (k *Keyspace) find(ctx context.Context, t Target) (roles []*process.Role, e
 	case OneGateway:
 		return []*process.Role{c.Gateways[c.Random.IntN(len(c.Gateways))].Role}, nil
 	case Sequencer:
-		roles = c.gateways()
-		address, err = k.sequencer(ctx)
-	case LeadingStore:
 		roles = c.Stores
 		address, err = k.journalLeader(ctx)
 	case LeadingScheduler:

@@ -12,14 +12,13 @@
 // if there are that many. These tests take any error for a failure, so they can pass only faults
 // that a client sees as a delay:
 //
-//   - The leading scheduler, or the store that leads the journal, is killed or paused for a second.
-//     Or a gateway is paused, or the sequencer is paused or cut off, too briefly for a takeover. The
-//     test continues meanwhile.
-//   - The sequencer is killed, paused or cut off between two requests, until another gateway has
+//   - The leading scheduler is killed or paused for a second. Or a gateway or the sequencer is paused or
+//     cut off, too briefly for its links to end. The test continues meanwhile.
+//   - The sequencer is killed, paused or cut off between two requests, until another store has
 //     taken over. The test continues when the old one is back. Tests of watches and leases are
 //     spared: their leases are short, and an outage of three seconds ends a watch that requires a leader.
-//   - One gateway or all three are killed and started again between two requests, while watches are
-//     open. A write in flight would have an unknown outcome.
+//   - The sequencer, one gateway or all three are killed and started again between two requests, while
+//     watches are open. A write in flight would have an unknown outcome.
 //   - The tests with short time limits, which timedTests lists, get no fault. They can also fail on a
 //     busy machine.
 //

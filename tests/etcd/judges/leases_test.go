@@ -32,7 +32,7 @@ type holders struct {
 	pinned map[int]string // by gateway, the key of etcd's own client with only that endpoint
 }
 
-// TestLeases lets each fault of the sequencer last until an abandoned lease has ended.
+// TestLeases lets each fault of the sequencer, and some of a gateway, last until an abandoned lease has ended.
 func TestLeases(t *testing.T) {
 	t.Parallel()
 	k := faults.StartKeyspace(t, *seed)
@@ -50,12 +50,12 @@ func TestLeases(t *testing.T) {
 	// From here on, the deadlines that the grants have stored are in the past.
 	h.outlive(h.abandon(), 0)
 
-	all := faults.Takeovers(0)
+	all := append(faults.Takeovers(0), faults.Kill.For(0, faults.OneGateway), faults.CutFromAll.For(0, faults.OneGateway))
 	for _, n := range k.Cluster.Random.Perm(len(all)) {
 		abandoned := h.abandon()
 		require.NoError(t, k.Inject(t.Context(), all[n], func(o faults.Outage) {
-			if !slices.Contains(o.Serving, o.Hit[0]) {
-				delete(h.pinned, o.Hit[0]) // this client cannot renew its lease
+			for _, hit := range o.Hit {
+				delete(h.pinned, hit) // this client cannot renew its lease
 			}
 			h.outlive(abandoned, o.Serving[0])
 		}))

@@ -77,7 +77,7 @@ func (p *provider) open(w http.ResponseWriter, r *http.Request) error {
 // fault injects one of the faults that the test tolerates, and that have been the rarest so far.
 //
 // The test continues as soon as a brief fault has begun. It waits for the end of a takeover, and for
-// the restart of a killed gateway, because a write on a connection that is gone would fail.
+// the restart of a killed gateway or sequencer, because a write on a connection that is gone would fail.
 func (p *provider) fault(w http.ResponseWriter, r *http.Request) error {
 	k, choices := p.keyspaces[r.PathValue("keyspace")], slices.Clone(p.tolerated(r.FormValue("test")))
 	p.cluster.Random.Shuffle(len(choices), func(i, j int) { choices[i], choices[j] = choices[j], choices[i] })
@@ -85,8 +85,8 @@ func (p *provider) fault(w http.ResponseWriter, r *http.Request) error {
 	p.injected[f]++
 
 	release := sync.OnceFunc(func() { respond(w, f.String()) })
-	err := k.Inject(p.t.Context(), f, func(o faults.Outage) {
-		if !f.Takeover && (f.Action != faults.Kill || len(o.Hit) == 0) {
+	err := k.Inject(p.t.Context(), f, func(faults.Outage) {
+		if !f.Takeover && (f.Action != faults.Kill || f.Target == faults.LeadingScheduler) {
 			release()
 		}
 	})

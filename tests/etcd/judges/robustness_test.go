@@ -44,11 +44,12 @@ var schedules = []struct {
 	{"gateways", []faults.Fault{
 		faults.Kill.For(time.Second, faults.OneGateway),
 		faults.Pause.For(6*time.Second, faults.OneGateway),
+		faults.CutFromAll.For(4*time.Second, faults.OneGateway),
 		faults.Kill.For(0, faults.AllGateways),
 	}},
 	{"stores", []faults.Fault{
-		faults.Kill.For(2*time.Second, faults.LeadingStore),
-		faults.Pause.For(4*time.Second, faults.LeadingStore),
+		faults.Kill.For(0, faults.Sequencer),
+		faults.CutFromGateways.For(4*time.Second, faults.Sequencer),
 		faults.Kill.For(0, faults.AllStores),
 	}},
 	{"schedulers", []faults.Fault{

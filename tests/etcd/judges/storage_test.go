@@ -30,16 +30,15 @@ const briefSilence = 700 * time.Millisecond
 
 // briefFaults only delay the requests and the watches of a test.
 var briefFaults = []faults.Fault{
-	faults.Kill.For(0, faults.Sequencer),
-	faults.Pause.For(briefSilence, faults.Sequencer),
 	faults.CutFromGateways.For(briefSilence, faults.Sequencer),
 	faults.CutFromStores.For(briefSilence, faults.Sequencer),
 	faults.CutFromAll.For(briefSilence, faults.Sequencer),
 	faults.Kill.For(0, faults.OneGateway),
 	faults.Kill.For(0, faults.AllGateways),
 	faults.Pause.For(briefSilence, faults.OneGateway),
-	faults.Kill.For(time.Second, faults.LeadingStore),
-	faults.Pause.For(time.Second, faults.LeadingStore),
+	faults.CutFromAll.For(briefSilence, faults.OneGateway),
+	faults.Kill.For(time.Second, faults.Sequencer),
+	faults.Pause.For(time.Second, faults.Sequencer),
 	faults.Kill.For(time.Second, faults.LeadingScheduler),
 	faults.Pause.For(time.Second, faults.LeadingScheduler),
 }

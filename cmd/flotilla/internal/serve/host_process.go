@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -69,6 +70,14 @@ func (p *hostProcess) add(name string, s service) {
 		return r, err
 	}
 	p.roles = append(p.roles, &hostRole{service: s, name: name, ended: make(chan struct{})})
+}
+
+// sequencers returns nil unless the store serves.
+func (p *hostProcess) sequencers() *etcdstore.Sequencers {
+	if store := p.store.Load(); store != nil {
+		return store.Sequencers()
+	}
+	return nil
 }
 
 // run serves until ctx ends, or until the end of a role ends the process.

@@ -72,7 +72,7 @@ func newHostProcess(cfg serverconfig.Config, places config.Places, log *processL
 
 	if cfg.Runs(clusterconfig.Gateway) {
 		o := cfg.Gateway.Options()
-		o.Logger = logOf(clusterconfig.Gateway)
+		o.Logger, o.Sequencers = logOf(clusterconfig.Gateway), p.sequencers
 		p.add(clusterconfig.Gateway, service{cfg.Gateway.Server.DrainTimeout.Std(), func(ctx context.Context, _ *survivor.Request) (role, error) {
 			if hasStore || hasScheduler {
 				o.Registry = prometheus.NewRegistry()

@@ -1,17 +1,22 @@
 package undo
 
 import (
+	"context"
 	"encoding/binary"
+	"io"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
+	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
@@ -60,16 +65,20 @@ func TestLeaseThatHasRunOutDoesNotReturn(t *testing.T) {
 	for _, source := range []string{"history", "backup"} {
 		t.Run(source, func(t *testing.T) {
 			r := start(t, true)
-			sequencer := etcdstore.Open(etcdstore.Options{Client: r.KV, Peers: etcdstore.NewPeers(etcdstore.PeerOptions{})})
-			defer sequencer.Close()
-			wait.Until(t, "the keyspace has a sequencer", func() bool { return sequencer.Stats().Sequencer })
+			dial := func(ctx context.Context, addr string) (io.ReadWriteCloser, error) {
+				return sequencerpb.Dial(ctx, addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+			}
+			links := etcdstore.NewLinks(etcdstore.LinkOptions{ClusterID: r.Scheduler.ClusterID, Dial: dial})
+			gateway := etcdstore.Open(etcdstore.Options{Client: r.KV, Links: links})
+			defer gateway.Close()
+			wait.Until(t, "the sequencer has begun its term", func() bool { return gateway.Stats().TailBytes > 0 })
 
 			ttls := map[string]int64{"run out": 3, "revoked by mistake": 60}
 			for key, ttl := range ttls {
-				must(sequencer.LeaseGrant(r.ctx, &pb.LeaseGrantRequest{ID: ttl, TTL: ttl}))
-				must(sequencer.Put(r.ctx, &pb.PutRequest{Key: []byte(key), Lease: ttl}))
+				must(gateway.LeaseGrant(r.ctx, &pb.LeaseGrantRequest{ID: ttl, TTL: ttl}))
+				must(gateway.Put(r.ctx, &pb.PutRequest{Key: []byte(key), Lease: ttl}))
 			}
-			sequencer.Close()
+			gateway.Close()
 
 			if source == "backup" {
 				r.o.URL = t.TempDir()

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        v3.21.12
-// source: etcd/sequencerpb/sequencer.proto
+// source: internal/pb/sequencerpb/sequencer.proto
 
 package sequencerpb
 
@@ -76,11 +76,11 @@ func (x Method) String() string {
 }
 
 func (Method) Descriptor() protoreflect.EnumDescriptor {
-	return file_etcd_sequencerpb_sequencer_proto_enumTypes[0].Descriptor()
+	return file_internal_pb_sequencerpb_sequencer_proto_enumTypes[0].Descriptor()
 }
 
 func (Method) Type() protoreflect.EnumType {
-	return &file_etcd_sequencerpb_sequencer_proto_enumTypes[0]
+	return &file_internal_pb_sequencerpb_sequencer_proto_enumTypes[0]
 }
 
 func (x Method) Number() protoreflect.EnumNumber {
@@ -89,7 +89,7 @@ func (x Method) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Method.Descriptor instead.
 func (Method) EnumDescriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{0}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{0}
 }
 
 // A call has had no effect unless its outcome is one of the first two.
@@ -101,7 +101,7 @@ const (
 	Outcome_FAILED     Outcome = 2
 	Outcome_OVER_LIMIT Outcome = 3
 	Outcome_MOVED      Outcome = 4 // the receiver is not the sequencer
-	Outcome_DECLINED   Outcome = 5 // the sender must carry the call out itself
+	Outcome_DECLINED   Outcome = 5 // the sequencer is short of memory, or has stalled: the sender may try again
 )
 
 // Enum value maps for Outcome.
@@ -135,11 +135,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_etcd_sequencerpb_sequencer_proto_enumTypes[1].Descriptor()
+	return file_internal_pb_sequencerpb_sequencer_proto_enumTypes[1].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_etcd_sequencerpb_sequencer_proto_enumTypes[1]
+	return &file_internal_pb_sequencerpb_sequencer_proto_enumTypes[1]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -148,10 +148,54 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{1}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{1}
 }
 
-// Request is a message to a sequencer. A receiver ignores kinds that it does not know.
+type Chunk struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Chunk) Reset() {
+	*x = Chunk{}
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Chunk) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Chunk) ProtoMessage() {}
+
+func (x *Chunk) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
+func (*Chunk) Descriptor() ([]byte, []int) {
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *Chunk) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+// Request is a message from a gateway. A receiver ignores kinds that it does not know.
 type Request struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The sender numbers the subscriptions of a link. Each is for one keyspace.
@@ -161,9 +205,10 @@ type Request struct {
 	//	*Request_Subscribe
 	//	*Request_Unsubscribe
 	//	*Request_Call
-	//	*Request_Written
+	//	*Request_Question
 	//	*Request_Echo
 	//	*Request_Cancel
+	//	*Request_LifeTimeMillis
 	Kind          isRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -171,7 +216,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[0]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -183,7 +228,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[0]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -196,7 +241,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{0}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *Request) GetSubscription() uint64 {
@@ -240,13 +285,13 @@ func (x *Request) GetCall() *Call {
 	return nil
 }
 
-func (x *Request) GetWritten() *Written {
+func (x *Request) GetQuestion() uint64 {
 	if x != nil {
-		if x, ok := x.Kind.(*Request_Written); ok {
-			return x.Written
+		if x, ok := x.Kind.(*Request_Question); ok {
+			return x.Question
 		}
 	}
-	return nil
+	return 0
 }
 
 func (x *Request) GetEcho() *Probe {
@@ -262,6 +307,15 @@ func (x *Request) GetCancel() uint64 {
 	if x != nil {
 		if x, ok := x.Kind.(*Request_Cancel); ok {
 			return x.Cancel
+		}
+	}
+	return 0
+}
+
+func (x *Request) GetLifeTimeMillis() int64 {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_LifeTimeMillis); ok {
+			return x.LifeTimeMillis
 		}
 	}
 	return 0
@@ -283,8 +337,9 @@ type Request_Call struct {
 	Call *Call `protobuf:"bytes,4,opt,name=call,proto3,oneof"`
 }
 
-type Request_Written struct {
-	Written *Written `protobuf:"bytes,5,opt,name=written,proto3,oneof"`
+type Request_Question struct {
+	// Asks for an Answer. The number is above those of the subscription's earlier questions.
+	Question uint64 `protobuf:"varint,5,opt,name=question,proto3,oneof"`
 }
 
 type Request_Echo struct {
@@ -296,19 +351,26 @@ type Request_Cancel struct {
 	Cancel uint64 `protobuf:"varint,7,opt,name=cancel,proto3,oneof"`
 }
 
+type Request_LifeTimeMillis struct {
+	// Replaces the field of Subscribe.
+	LifeTimeMillis int64 `protobuf:"varint,8,opt,name=life_time_millis,json=lifeTimeMillis,proto3,oneof"`
+}
+
 func (*Request_Subscribe) isRequest_Kind() {}
 
 func (*Request_Unsubscribe) isRequest_Kind() {}
 
 func (*Request_Call) isRequest_Kind() {}
 
-func (*Request_Written) isRequest_Kind() {}
+func (*Request_Question) isRequest_Kind() {}
 
 func (*Request_Echo) isRequest_Kind() {}
 
 func (*Request_Cancel) isRequest_Kind() {}
 
-// Response is a message from a sequencer.
+func (*Request_LifeTimeMillis) isRequest_Kind() {}
+
+// Response is a message from a store.
 type Response struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Subscription uint64                 `protobuf:"varint,1,opt,name=subscription,proto3" json:"subscription,omitempty"`
@@ -319,6 +381,7 @@ type Response struct {
 	//	*Response_Entry
 	//	*Response_Result
 	//	*Response_Probe
+	//	*Response_Answer
 	Kind          isResponse_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -326,7 +389,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[1]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -338,7 +401,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[1]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -351,7 +414,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{1}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Response) GetSubscription() uint64 {
@@ -413,6 +476,15 @@ func (x *Response) GetProbe() *Probe {
 	return nil
 }
 
+func (x *Response) GetAnswer() *Answer {
+	if x != nil {
+		if x, ok := x.Kind.(*Response_Answer); ok {
+			return x.Answer
+		}
+	}
+	return nil
+}
+
 type isResponse_Kind interface {
 	isResponse_Kind()
 }
@@ -437,6 +509,10 @@ type Response_Probe struct {
 	Probe *Probe `protobuf:"bytes,6,opt,name=probe,proto3,oneof"`
 }
 
+type Response_Answer struct {
+	Answer *Answer `protobuf:"bytes,7,opt,name=answer,proto3,oneof"`
+}
+
 func (*Response_Accepted) isResponse_Kind() {}
 
 func (*Response_Ended) isResponse_Kind() {}
@@ -447,22 +523,23 @@ func (*Response_Result) isResponse_Kind() {}
 
 func (*Response_Probe) isResponse_Kind() {}
 
+func (*Response_Answer) isResponse_Kind() {}
+
 type Subscribe struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id in the journal. It is random, and so also identifies the keyspace.
-	Sequencer int64 `protobuf:"varint,1,opt,name=sequencer,proto3" json:"sequencer,omitempty"`
-	// With these the sequencer can name the subscriber as its successor.
-	Id   int64  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
-	Addr string `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
-	// It is stopping, or has failed to read rows, and should not become the sequencer for a while.
-	Unfit         bool `protobuf:"varint,4,opt,name=unfit,proto3" json:"unfit,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId  uint64                 `protobuf:"varint,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	KeyspaceId uint32                 `protobuf:"varint,2,opt,name=keyspace_id,json=keyspaceId,proto3" json:"keyspace_id,omitempty"`
+	// For how long the gateway's clients have been able to renew their leases. 0 if it has just started.
+	AvailableMillis int64 `protobuf:"varint,3,opt,name=available_millis,json=availableMillis,proto3" json:"available_millis,omitempty"`
+	// How long the keyspace's versions live, or 0 if the gateway does not know that yet.
+	LifeTimeMillis int64 `protobuf:"varint,4,opt,name=life_time_millis,json=lifeTimeMillis,proto3" json:"life_time_millis,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[2]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +551,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[2]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,72 +564,35 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{2}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{3}
 }
 
-func (x *Subscribe) GetSequencer() int64 {
+func (x *Subscribe) GetClusterId() uint64 {
 	if x != nil {
-		return x.Sequencer
+		return x.ClusterId
 	}
 	return 0
 }
 
-func (x *Subscribe) GetId() int64 {
+func (x *Subscribe) GetKeyspaceId() uint32 {
 	if x != nil {
-		return x.Id
+		return x.KeyspaceId
 	}
 	return 0
 }
 
-func (x *Subscribe) GetAddr() string {
+func (x *Subscribe) GetAvailableMillis() int64 {
 	if x != nil {
-		return x.Addr
+		return x.AvailableMillis
 	}
-	return ""
+	return 0
 }
 
-func (x *Subscribe) GetUnfit() bool {
+func (x *Subscribe) GetLifeTimeMillis() int64 {
 	if x != nil {
-		return x.Unfit
+		return x.LifeTimeMillis
 	}
-	return false
-}
-
-// Written means that the subscriber has committed an entry by itself.
-type Written struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Written) Reset() {
-	*x = Written{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Written) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Written) ProtoMessage() {}
-
-func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Written.ProtoReflect.Descriptor instead.
-func (*Written) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{3}
+	return 0
 }
 
 type Accepted struct {
@@ -565,7 +605,7 @@ type Accepted struct {
 
 func (x *Accepted) Reset() {
 	*x = Accepted{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[4]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +617,7 @@ func (x *Accepted) String() string {
 func (*Accepted) ProtoMessage() {}
 
 func (x *Accepted) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[4]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +630,7 @@ func (x *Accepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Accepted.ProtoReflect.Descriptor instead.
 func (*Accepted) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{4}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Accepted) GetAvailableMillis() int64 {
@@ -600,15 +640,78 @@ func (x *Accepted) GetAvailableMillis() int64 {
 	return 0
 }
 
+// Answer names the last entry that anybody can have seen when the question arrived. It follows that
+// Entry on the link. Both fields are 0 if the store cannot tell without reading the journal.
+type Answer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Question      uint64                 `protobuf:"varint,1,opt,name=question,proto3" json:"question,omitempty"`
+	Index         int64                  `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"` // of the position after the entry
+	Start         uint64                 `protobuf:"varint,3,opt,name=start,proto3" json:"start,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Answer) Reset() {
+	*x = Answer{}
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Answer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Answer) ProtoMessage() {}
+
+func (x *Answer) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Answer.ProtoReflect.Descriptor instead.
+func (*Answer) Descriptor() ([]byte, []int) {
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Answer) GetQuestion() uint64 {
+	if x != nil {
+		return x.Question
+	}
+	return 0
+}
+
+func (x *Answer) GetIndex() int64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Answer) GetStart() uint64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
 type End struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[5]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -620,7 +723,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[5]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -633,7 +736,14 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{5}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *End) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 // Probe is sent back at once. It shows how long messages wait on the link.
@@ -645,7 +755,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[6]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +767,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[6]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +780,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{6}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{7}
 }
 
 // Entry is a committed entry of the journal.
@@ -688,7 +798,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[7]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +810,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[7]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +823,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{7}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Entry) GetRevision() int64 {
@@ -758,7 +868,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[8]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -770,7 +880,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[8]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -783,7 +893,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{8}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Call) GetId() uint64 {
@@ -826,9 +936,10 @@ type Result struct {
 	Id       uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Outcome  Outcome                `protobuf:"varint,2,opt,name=outcome,proto3,enum=flotilla.sequencer.Outcome" json:"outcome,omitempty"`
 	Response []byte                 `protobuf:"bytes,3,opt,name=response,proto3" json:"response,omitempty"`
-	// With FAILED, gRPC's status for the client.
-	Code    uint32 `protobuf:"varint,4,opt,name=code,proto3" json:"code,omitempty"`
-	Message string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
+	// With FAILED, gRPC's status for the client. Without that status, error_code has a code of package errcode.
+	Code      uint32 `protobuf:"varint,4,opt,name=code,proto3" json:"code,omitempty"`
+	Message   string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
+	ErrorCode string `protobuf:"bytes,7,opt,name=error_code,json=errorCode,proto3" json:"error_code,omitempty"`
 	// With OVER_LIMIT, the read_limit that the call needs.
 	Read          int64 `protobuf:"varint,6,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -837,7 +948,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[9]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +960,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[9]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +973,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{9}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Result) GetId() uint64 {
@@ -900,6 +1011,13 @@ func (x *Result) GetMessage() string {
 	return ""
 }
 
+func (x *Result) GetErrorCode() string {
+	if x != nil {
+		return x.ErrorCode
+	}
+	return ""
+}
+
 func (x *Result) GetRead() int64 {
 	if x != nil {
 		return x.Read
@@ -916,7 +1034,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[10]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1046,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[10]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1059,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{10}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RenewRequest) GetIds() []int64 {
@@ -962,7 +1080,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[11]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1092,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_etcd_sequencerpb_sequencer_proto_msgTypes[11]
+	mi := &file_internal_pb_sequencerpb_sequencer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1105,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_etcd_sequencerpb_sequencer_proto_rawDescGZIP(), []int{11}
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RenewResponse) GetRevision() int64 {
@@ -1004,37 +1122,47 @@ func (x *RenewResponse) GetTtls() []int64 {
 	return nil
 }
 
-var File_etcd_sequencerpb_sequencer_proto protoreflect.FileDescriptor
+var File_internal_pb_sequencerpb_sequencer_proto protoreflect.FileDescriptor
 
-const file_etcd_sequencerpb_sequencer_proto_rawDesc = "" +
+const file_internal_pb_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\n" +
-	" etcd/sequencerpb/sequencer.proto\x12\x12flotilla.sequencer\"\xe5\x02\n" +
+	"'internal/pb/sequencerpb/sequencer.proto\x12\x12flotilla.sequencer\"\x1b\n" +
+	"\x05Chunk\x12\x12\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\xf6\x02\n" +
 	"\aRequest\x12\"\n" +
 	"\fsubscription\x18\x01 \x01(\x04R\fsubscription\x12=\n" +
 	"\tsubscribe\x18\x02 \x01(\v2\x1d.flotilla.sequencer.SubscribeH\x00R\tsubscribe\x12;\n" +
 	"\vunsubscribe\x18\x03 \x01(\v2\x17.flotilla.sequencer.EndH\x00R\vunsubscribe\x12.\n" +
-	"\x04call\x18\x04 \x01(\v2\x18.flotilla.sequencer.CallH\x00R\x04call\x127\n" +
-	"\awritten\x18\x05 \x01(\v2\x1b.flotilla.sequencer.WrittenH\x00R\awritten\x12/\n" +
+	"\x04call\x18\x04 \x01(\v2\x18.flotilla.sequencer.CallH\x00R\x04call\x12\x1c\n" +
+	"\bquestion\x18\x05 \x01(\x04H\x00R\bquestion\x12/\n" +
 	"\x04echo\x18\x06 \x01(\v2\x19.flotilla.sequencer.ProbeH\x00R\x04echo\x12\x18\n" +
-	"\x06cancel\x18\a \x01(\x04H\x00R\x06cancelB\x06\n" +
-	"\x04kind\"\xbf\x02\n" +
+	"\x06cancel\x18\a \x01(\x04H\x00R\x06cancel\x12*\n" +
+	"\x10life_time_millis\x18\b \x01(\x03H\x00R\x0elifeTimeMillisB\x06\n" +
+	"\x04kind\"\xf5\x02\n" +
 	"\bResponse\x12\"\n" +
 	"\fsubscription\x18\x01 \x01(\x04R\fsubscription\x12:\n" +
 	"\baccepted\x18\x02 \x01(\v2\x1c.flotilla.sequencer.AcceptedH\x00R\baccepted\x12/\n" +
 	"\x05ended\x18\x03 \x01(\v2\x17.flotilla.sequencer.EndH\x00R\x05ended\x121\n" +
 	"\x05entry\x18\x04 \x01(\v2\x19.flotilla.sequencer.EntryH\x00R\x05entry\x124\n" +
 	"\x06result\x18\x05 \x01(\v2\x1a.flotilla.sequencer.ResultH\x00R\x06result\x121\n" +
-	"\x05probe\x18\x06 \x01(\v2\x19.flotilla.sequencer.ProbeH\x00R\x05probeB\x06\n" +
-	"\x04kind\"c\n" +
-	"\tSubscribe\x12\x1c\n" +
-	"\tsequencer\x18\x01 \x01(\x03R\tsequencer\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x03R\x02id\x12\x12\n" +
-	"\x04addr\x18\x03 \x01(\tR\x04addr\x12\x14\n" +
-	"\x05unfit\x18\x04 \x01(\bR\x05unfit\"\t\n" +
-	"\aWritten\"5\n" +
+	"\x05probe\x18\x06 \x01(\v2\x19.flotilla.sequencer.ProbeH\x00R\x05probe\x124\n" +
+	"\x06answer\x18\a \x01(\v2\x1a.flotilla.sequencer.AnswerH\x00R\x06answerB\x06\n" +
+	"\x04kind\"\xa0\x01\n" +
+	"\tSubscribe\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1f\n" +
+	"\vkeyspace_id\x18\x02 \x01(\rR\n" +
+	"keyspaceId\x12)\n" +
+	"\x10available_millis\x18\x03 \x01(\x03R\x0favailableMillis\x12(\n" +
+	"\x10life_time_millis\x18\x04 \x01(\x03R\x0elifeTimeMillis\"5\n" +
 	"\bAccepted\x12)\n" +
-	"\x10available_millis\x18\x01 \x01(\x03R\x0favailableMillis\"\x05\n" +
-	"\x03End\"\a\n" +
+	"\x10available_millis\x18\x01 \x01(\x03R\x0favailableMillis\"P\n" +
+	"\x06Answer\x12\x1a\n" +
+	"\bquestion\x18\x01 \x01(\x04R\bquestion\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x03R\x05index\x12\x14\n" +
+	"\x05start\x18\x03 \x01(\x04R\x05start\"\x1d\n" +
+	"\x03End\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\"\a\n" +
 	"\x05Probe\"o\n" +
 	"\x05Entry\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x14\n" +
@@ -1047,13 +1175,15 @@ const file_etcd_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12%\n" +
 	"\x0etimeout_millis\x18\x04 \x01(\x03R\rtimeoutMillis\x12\x1d\n" +
 	"\n" +
-	"read_limit\x18\x05 \x01(\x03R\treadLimit\"\xad\x01\n" +
+	"read_limit\x18\x05 \x01(\x03R\treadLimit\"\xcc\x01\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.flotilla.sequencer.OutcomeR\aoutcome\x12\x1a\n" +
 	"\bresponse\x18\x03 \x01(\fR\bresponse\x12\x12\n" +
 	"\x04code\x18\x04 \x01(\rR\x04code\x12\x18\n" +
-	"\amessage\x18\x05 \x01(\tR\amessage\x12\x12\n" +
+	"\amessage\x18\x05 \x01(\tR\amessage\x12\x1d\n" +
+	"\n" +
+	"error_code\x18\a \x01(\tR\terrorCode\x12\x12\n" +
 	"\x04read\x18\x06 \x01(\x03R\x04read\" \n" +
 	"\fRenewRequest\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\x10R\x03ids\"?\n" +
@@ -1081,94 +1211,101 @@ const file_etcd_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\n" +
 	"OVER_LIMIT\x10\x03\x12\t\n" +
 	"\x05MOVED\x10\x04\x12\f\n" +
-	"\bDECLINED\x10\x05B1Z/github.com/flotillakv/flotilla/etcd/sequencerpbb\x06proto3"
+	"\bDECLINED\x10\x052M\n" +
+	"\tSequencer\x12@\n" +
+	"\x04Link\x12\x19.flotilla.sequencer.Chunk\x1a\x19.flotilla.sequencer.Chunk(\x010\x01B8Z6github.com/flotillakv/flotilla/internal/pb/sequencerpbb\x06proto3"
 
 var (
-	file_etcd_sequencerpb_sequencer_proto_rawDescOnce sync.Once
-	file_etcd_sequencerpb_sequencer_proto_rawDescData []byte
+	file_internal_pb_sequencerpb_sequencer_proto_rawDescOnce sync.Once
+	file_internal_pb_sequencerpb_sequencer_proto_rawDescData []byte
 )
 
-func file_etcd_sequencerpb_sequencer_proto_rawDescGZIP() []byte {
-	file_etcd_sequencerpb_sequencer_proto_rawDescOnce.Do(func() {
-		file_etcd_sequencerpb_sequencer_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_etcd_sequencerpb_sequencer_proto_rawDesc), len(file_etcd_sequencerpb_sequencer_proto_rawDesc)))
+func file_internal_pb_sequencerpb_sequencer_proto_rawDescGZIP() []byte {
+	file_internal_pb_sequencerpb_sequencer_proto_rawDescOnce.Do(func() {
+		file_internal_pb_sequencerpb_sequencer_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_internal_pb_sequencerpb_sequencer_proto_rawDesc), len(file_internal_pb_sequencerpb_sequencer_proto_rawDesc)))
 	})
-	return file_etcd_sequencerpb_sequencer_proto_rawDescData
+	return file_internal_pb_sequencerpb_sequencer_proto_rawDescData
 }
 
-var file_etcd_sequencerpb_sequencer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_etcd_sequencerpb_sequencer_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
-var file_etcd_sequencerpb_sequencer_proto_goTypes = []any{
+var file_internal_pb_sequencerpb_sequencer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_internal_pb_sequencerpb_sequencer_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_internal_pb_sequencerpb_sequencer_proto_goTypes = []any{
 	(Method)(0),           // 0: flotilla.sequencer.Method
 	(Outcome)(0),          // 1: flotilla.sequencer.Outcome
-	(*Request)(nil),       // 2: flotilla.sequencer.Request
-	(*Response)(nil),      // 3: flotilla.sequencer.Response
-	(*Subscribe)(nil),     // 4: flotilla.sequencer.Subscribe
-	(*Written)(nil),       // 5: flotilla.sequencer.Written
+	(*Chunk)(nil),         // 2: flotilla.sequencer.Chunk
+	(*Request)(nil),       // 3: flotilla.sequencer.Request
+	(*Response)(nil),      // 4: flotilla.sequencer.Response
+	(*Subscribe)(nil),     // 5: flotilla.sequencer.Subscribe
 	(*Accepted)(nil),      // 6: flotilla.sequencer.Accepted
-	(*End)(nil),           // 7: flotilla.sequencer.End
-	(*Probe)(nil),         // 8: flotilla.sequencer.Probe
-	(*Entry)(nil),         // 9: flotilla.sequencer.Entry
-	(*Call)(nil),          // 10: flotilla.sequencer.Call
-	(*Result)(nil),        // 11: flotilla.sequencer.Result
-	(*RenewRequest)(nil),  // 12: flotilla.sequencer.RenewRequest
-	(*RenewResponse)(nil), // 13: flotilla.sequencer.RenewResponse
+	(*Answer)(nil),        // 7: flotilla.sequencer.Answer
+	(*End)(nil),           // 8: flotilla.sequencer.End
+	(*Probe)(nil),         // 9: flotilla.sequencer.Probe
+	(*Entry)(nil),         // 10: flotilla.sequencer.Entry
+	(*Call)(nil),          // 11: flotilla.sequencer.Call
+	(*Result)(nil),        // 12: flotilla.sequencer.Result
+	(*RenewRequest)(nil),  // 13: flotilla.sequencer.RenewRequest
+	(*RenewResponse)(nil), // 14: flotilla.sequencer.RenewResponse
 }
-var file_etcd_sequencerpb_sequencer_proto_depIdxs = []int32{
-	4,  // 0: flotilla.sequencer.Request.subscribe:type_name -> flotilla.sequencer.Subscribe
-	7,  // 1: flotilla.sequencer.Request.unsubscribe:type_name -> flotilla.sequencer.End
-	10, // 2: flotilla.sequencer.Request.call:type_name -> flotilla.sequencer.Call
-	5,  // 3: flotilla.sequencer.Request.written:type_name -> flotilla.sequencer.Written
-	8,  // 4: flotilla.sequencer.Request.echo:type_name -> flotilla.sequencer.Probe
-	6,  // 5: flotilla.sequencer.Response.accepted:type_name -> flotilla.sequencer.Accepted
-	7,  // 6: flotilla.sequencer.Response.ended:type_name -> flotilla.sequencer.End
-	9,  // 7: flotilla.sequencer.Response.entry:type_name -> flotilla.sequencer.Entry
-	11, // 8: flotilla.sequencer.Response.result:type_name -> flotilla.sequencer.Result
-	8,  // 9: flotilla.sequencer.Response.probe:type_name -> flotilla.sequencer.Probe
+var file_internal_pb_sequencerpb_sequencer_proto_depIdxs = []int32{
+	5,  // 0: flotilla.sequencer.Request.subscribe:type_name -> flotilla.sequencer.Subscribe
+	8,  // 1: flotilla.sequencer.Request.unsubscribe:type_name -> flotilla.sequencer.End
+	11, // 2: flotilla.sequencer.Request.call:type_name -> flotilla.sequencer.Call
+	9,  // 3: flotilla.sequencer.Request.echo:type_name -> flotilla.sequencer.Probe
+	6,  // 4: flotilla.sequencer.Response.accepted:type_name -> flotilla.sequencer.Accepted
+	8,  // 5: flotilla.sequencer.Response.ended:type_name -> flotilla.sequencer.End
+	10, // 6: flotilla.sequencer.Response.entry:type_name -> flotilla.sequencer.Entry
+	12, // 7: flotilla.sequencer.Response.result:type_name -> flotilla.sequencer.Result
+	9,  // 8: flotilla.sequencer.Response.probe:type_name -> flotilla.sequencer.Probe
+	7,  // 9: flotilla.sequencer.Response.answer:type_name -> flotilla.sequencer.Answer
 	0,  // 10: flotilla.sequencer.Call.method:type_name -> flotilla.sequencer.Method
 	1,  // 11: flotilla.sequencer.Result.outcome:type_name -> flotilla.sequencer.Outcome
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
+	2,  // 12: flotilla.sequencer.Sequencer.Link:input_type -> flotilla.sequencer.Chunk
+	2,  // 13: flotilla.sequencer.Sequencer.Link:output_type -> flotilla.sequencer.Chunk
+	13, // [13:14] is the sub-list for method output_type
+	12, // [12:13] is the sub-list for method input_type
 	12, // [12:12] is the sub-list for extension type_name
 	12, // [12:12] is the sub-list for extension extendee
 	0,  // [0:12] is the sub-list for field type_name
 }
 
-func init() { file_etcd_sequencerpb_sequencer_proto_init() }
-func file_etcd_sequencerpb_sequencer_proto_init() {
-	if File_etcd_sequencerpb_sequencer_proto != nil {
+func init() { file_internal_pb_sequencerpb_sequencer_proto_init() }
+func file_internal_pb_sequencerpb_sequencer_proto_init() {
+	if File_internal_pb_sequencerpb_sequencer_proto != nil {
 		return
 	}
-	file_etcd_sequencerpb_sequencer_proto_msgTypes[0].OneofWrappers = []any{
+	file_internal_pb_sequencerpb_sequencer_proto_msgTypes[1].OneofWrappers = []any{
 		(*Request_Subscribe)(nil),
 		(*Request_Unsubscribe)(nil),
 		(*Request_Call)(nil),
-		(*Request_Written)(nil),
+		(*Request_Question)(nil),
 		(*Request_Echo)(nil),
 		(*Request_Cancel)(nil),
+		(*Request_LifeTimeMillis)(nil),
 	}
-	file_etcd_sequencerpb_sequencer_proto_msgTypes[1].OneofWrappers = []any{
+	file_internal_pb_sequencerpb_sequencer_proto_msgTypes[2].OneofWrappers = []any{
 		(*Response_Accepted)(nil),
 		(*Response_Ended)(nil),
 		(*Response_Entry)(nil),
 		(*Response_Result)(nil),
 		(*Response_Probe)(nil),
+		(*Response_Answer)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_etcd_sequencerpb_sequencer_proto_rawDesc), len(file_etcd_sequencerpb_sequencer_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_pb_sequencerpb_sequencer_proto_rawDesc), len(file_internal_pb_sequencerpb_sequencer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
-			NumServices:   0,
+			NumServices:   1,
 		},
-		GoTypes:           file_etcd_sequencerpb_sequencer_proto_goTypes,
-		DependencyIndexes: file_etcd_sequencerpb_sequencer_proto_depIdxs,
-		EnumInfos:         file_etcd_sequencerpb_sequencer_proto_enumTypes,
-		MessageInfos:      file_etcd_sequencerpb_sequencer_proto_msgTypes,
+		GoTypes:           file_internal_pb_sequencerpb_sequencer_proto_goTypes,
+		DependencyIndexes: file_internal_pb_sequencerpb_sequencer_proto_depIdxs,
+		EnumInfos:         file_internal_pb_sequencerpb_sequencer_proto_enumTypes,
+		MessageInfos:      file_internal_pb_sequencerpb_sequencer_proto_msgTypes,
 	}.Build()
-	File_etcd_sequencerpb_sequencer_proto = out.File
-	file_etcd_sequencerpb_sequencer_proto_goTypes = nil
-	file_etcd_sequencerpb_sequencer_proto_depIdxs = nil
+	File_internal_pb_sequencerpb_sequencer_proto = out.File
+	file_internal_pb_sequencerpb_sequencer_proto_goTypes = nil
+	file_internal_pb_sequencerpb_sequencer_proto_depIdxs = nil
 }
