@@ -23,8 +23,8 @@
 // Our side is what `flotilla init` writes for three loopback addresses (Linux only): TLS,
 // permissions, pebble, and three each of schedulers, stores and gateways. Only balancing and splits
 // by load are off. The load has the certificate of an application. Before each load of the subcommand
-// etcd, and after each fill, the first host leads the journal, the second host leads the schedulers,
-// and the sequencer is where the load would move it.
+// etcd, and after each fill, the first host leads the journal, and the second host leads the schedulers.
+// With 0.6.0, the gateway that the load would choose is the sequencer.
 //
 // Each host is one process, whose whole CPU the reports show as the stores'. -separate-roles gives
 // each role its own process and column. The benchmark of sizes always has that layout.
@@ -173,8 +173,9 @@
 //   - revocations revokes 10,000 leases without keys, from 256 callers.
 //   - first-write times a put after -rest. It waits up to half as long again for the journal's region
 //     to hibernate, and reports whether it did.
-//   - sequencer-stops, sequencer-dies and sequencer-freezes send SIGTERM, SIGKILL and SIGSTOP. Each
-//     other gateway has a caller, and the figure is the longest time between two of its successes.
+//   - host-stops, host-dies and host-freezes send SIGTERM, SIGKILL and SIGSTOP to the servers of the host
+//     that leads the journal. Each other host has a caller, and the figure is the longest time between two
+//     of its successes.
 //   - list-pages, list-keys and list-count read 10,000 objects of 2 to 8 KiB that resemble JSON: in
 //     pages of 500, without values, or only their number. The figures are per list.
 //   - large-updates has 64 callers, which send 8,000 conditional updates of 1,024 such objects. Its

@@ -20,19 +20,11 @@ const (
 	failedWrites = "writes that failed"
 )
 
-// sequencerMoves is how long writes must last until the sequencer is where it then stays.
-const sequencerMoves = 5 * time.Second
+func stopInOrder(p *process.Process) error { return p.Stop(time.Minute) }
 
-func stopInOrder(g *process.Gateway) error { return g.Stop(time.Minute) }
-
-func kill(g *process.Gateway) error { return g.Kill() }
-
-// freeze is like the loss of a machine. Unlike kill, it closes no connection.
-func freeze(g *process.Gateway) error { return g.Pause() }
-
-// loseSequencer measures how long the callers of the other gateways then wait. If the binary has no
-// sequencer, the fault hits the first gateway.
-func loseSequencer(fault func(*process.Gateway) error) runner {
+// loseHost measures how long the callers of the other hosts wait after a fault of all processes of the
+// host that leads the journal.
+func loseHost(fault func(*process.Process) error) runner {
 	return func(ctx context.Context, e experiment) (r row, _ error) {
 		for range e.turns {
 			pause, err := e.measurePause(ctx, fault)
@@ -45,7 +37,7 @@ func loseSequencer(fault func(*process.Gateway) error) runner {
 	}
 }
 
-func (p *production) measurePause(ctx context.Context, fault func(*process.Gateway) error) (r result, err error) {
+func (p *production) measurePause(ctx context.Context, fault func(*process.Process) error) (r result, err error) {
 	clients, err := p.ours.dialEach(ctx, len(p.ours.endpoints))
 	if err != nil {
 		return r, err
@@ -64,23 +56,25 @@ func (p *production) measurePause(ctx context.Context, fault func(*process.Gatew
 		running.Go(func() { caller.run(writing, c, fmt.Sprint("alive/", i)) })
 	}
 
-	if err := env.Real().Sleep(ctx, min(sequencerMoves, 5*p.duration)); err != nil {
+	if err := env.Real().Sleep(ctx, p.duration); err != nil {
 		return r, err
 	}
-	victim, err := p.sequencer(ctx)
+	leader, _, err := p.journalLeader(ctx)
 	if err != nil {
 		return r, err
 	}
-	victim = cmp.Or(victim, p.cluster.Gateways[0])
-	defer func() { err = errors.Join(err, p.revive(ctx, victim)) }()
+	at := slices.Index(p.cluster.Stores, leader)
+	victims := slices.Compact([]*process.Process{p.cluster.Gateways[at].Process, leader.Process, p.cluster.Members[at].Process})
+	defer func() { err = errors.Join(err, p.revive(ctx, at, victims)) }()
 
-	at := slices.Index(p.cluster.Gateways, victim)
 	callers = slices.Delete(callers, at, at+1)
 	for _, c := range callers {
 		c.reset(time.Now())
 	}
-	if err := fault(victim); err != nil {
-		return r, err
+	for _, victim := range victims {
+		if err := fault(victim); err != nil {
+			return r, err
+		}
 	}
 	return awaitWrites(ctx, callers, time.Now().Add(p.duration))
 }
@@ -102,8 +96,11 @@ func awaitWrites(ctx context.Context, callers []*steadyCaller, after time.Time) 
 	return r, err
 }
 
-func (p *production) revive(ctx context.Context, g *process.Gateway) error {
-	if err := errors.Join(g.Kill(), g.Restart()); err != nil {
+func (p *production) revive(ctx context.Context, host int, victims []*process.Process) (err error) {
+	for _, victim := range victims {
+		err = errors.Join(err, victim.Kill())
+	}
+	if err := cmp.Or(err, p.cluster.StartHost(host)); err != nil {
 		return err
 	}
 	return p.cluster.WaitEtcd(ctx, p.app)

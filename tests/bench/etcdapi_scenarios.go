@@ -1,6 +1,10 @@
 package main
 
-import "context"
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/tests/process"
+)
 
 // A scenario is a load of the subcommand etcd, with the figures that it yields.
 type scenario struct {
@@ -61,13 +65,13 @@ var scenarios = []scenario{
 	}},
 	{name: "revocations", long: true, run: revokeLeases, readings: withCPU(totalTime)},
 	{name: "first-write", run: firstWrite, readings: []reading{special(firstWriteTime), special(hibernated)}},
-	{name: "sequencer-stops", long: true, ours: loseSequencer(stopInOrder), readings: []reading{
+	{name: "host-stops", long: true, ours: loseHost(stopInOrder), readings: []reading{
 		special(longestPause).within(500), special(failedWrites).within(0),
 	}},
-	{name: "sequencer-dies", long: true, ours: loseSequencer(kill), readings: []reading{
+	{name: "host-dies", long: true, ours: loseHost((*process.Process).Kill), readings: []reading{
 		special(longestPause).within(3000), special(failedWrites),
 	}},
-	{name: "sequencer-freezes", long: true, ours: loseSequencer(freeze), readings: []reading{
+	{name: "host-freezes", long: true, ours: loseHost((*process.Process).Pause), readings: []reading{
 		special(longestPause).within(3000), special(failedWrites),
 	}},
 

@@ -65,8 +65,8 @@ func (p *production) placeJournal(ctx context.Context, store *process.Role) erro
 	return errors.Join(fmt.Errorf("%s does not lead the journal's region", store.Name), err)
 }
 
-// attractSequencer writes until the right gateway sequences: the only one in use, or else the one
-// beside the journal's leader. Writes move the role there, and would otherwise do so during a run.
+// attractSequencer serves comparisons with 0.6.0. It writes until the right gateway sequences: the only
+// one in use, or else the one beside the journal's leader. Writes would otherwise move the role during a run.
 func (p *production) attractSequencer(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
@@ -113,7 +113,7 @@ func (p *production) journalLeader(ctx context.Context) (_ *process.Role, none p
 	return nil, none, errors.New("the journal's region has no leader")
 }
 
-// sequencer returns nil for a release without sequencers.
+// sequencer returns nil unless the gateways of the release sequence.
 func (p *production) sequencer(ctx context.Context) (*process.Gateway, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
