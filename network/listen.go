@@ -142,7 +142,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.keeper.enter(inner), nil
+	return l.keeper.enter(WithRawCalls(inner)), nil
 }
 
 // conn records when it last received data.

@@ -11,6 +11,8 @@ import (
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/flotillakv/flotilla/network"
 )
 
 // Credentials returns the credentials of a gRPC server or connection, plaintext when TLS is off.
@@ -51,7 +53,7 @@ func (r *reloading) ClientHandshake(ctx context.Context, authority string, raw n
 	ours := r.source.current()
 	config := r.source.tls.client(ours)
 	config.ServerName = r.serverName
-	below := &records{Conn: raw}
+	below := &records{Conn: network.WithRawCalls(raw)} // gRPC sets options only on a connection that is not wrapped
 	conn, info, err := credentials.NewTLS(config).ClientHandshake(ctx, authority, below)
 	explain := func(_ []byte, err error) error {
 		return r.note(r.source.tls.explain(raw.RemoteAddr(), ours, err))
