@@ -81,11 +81,11 @@ type Config struct {
 	// the leader.
 	Lease int64 `toml:"lease"`
 
-	// TickInterval is the heartbeat interval of the embedded etcd. 0 means 100ms, or 10ms for a
-	// member without peer-urls.
+	// TickInterval is the heartbeat interval of the embedded etcd. 0 means 200ms, or 100ms if
+	// election-interval is set, or 10ms for a member without peer-urls.
 	TickInterval quantity.Duration `toml:"tick-interval"`
-	// ElectionInterval is the election timeout of the embedded etcd. 0 means ten times
-	// tick-interval, or five times for a member without peer-urls.
+	// ElectionInterval is the election timeout of the embedded etcd. 0 means one second, or ten
+	// times tick-interval if that is set. For a member without peer-urls it means five times tick-interval.
 	ElectionInterval quantity.Duration `toml:"election-interval"`
 
 	// TSOSaveInterval is how far ahead of the clock the leader reserves timestamps on disk. After a

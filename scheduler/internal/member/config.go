@@ -62,6 +62,9 @@ func (c *Config) scheme() string {
 // Timing returns etcd's heartbeat interval and election time-out, with the defaults applied.
 func (c *Config) Timing() (tick, election time.Duration) {
 	tick, election = c.TickInterval, c.ElectionInterval
+	if tick == 0 && election == 0 && !c.single() {
+		return 200 * time.Millisecond, time.Second // as between stores: heartbeats are much of an idle cluster's work
+	}
 	if tick == 0 {
 		tick = 100 * time.Millisecond
 		if c.single() {

@@ -15,7 +15,7 @@ import (
 )
 
 // removalCheckInterval is how often a stream checks that its member still exists. etcd has no notification for that.
-const removalCheckInterval = 100 * time.Millisecond
+const removalCheckInterval = 200 * time.Millisecond
 
 // failWritesToRemoved makes the writes to a member's Raft streams fail once the member is removed.
 //
