@@ -30,7 +30,7 @@ const (
 	differing   = "flotilla_raftstore_inconsistent_regions" + store1
 	expiry      = "flotilla_certificate_expiry_seconds"
 
-	etcdServing   = `flotilla_gateway_etcd_serving{job="flotilla",instance="gateway-1",keyspace="kube"}`
+	etcdServing = `flotilla_gateway_etcd_serving{job="flotilla",instance="gateway-1",keyspace="kube"}`
 
 	always0, always1 = "0x2000", "1x2000"
 	lastDay          = "86400-60x2000"

@@ -42,7 +42,7 @@ func startSite(t *testing.T) *site {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	t.Cleanup(cancel)
 
-	app := faults.StartKeyspace(t, 0) // these tests choose no fault at random
+	app := faults.Start(t, 0).Keyspace() // these tests choose no fault at random
 	s := &site{Cluster: app.Cluster, app: app, t: t, ctx: ctx}
 	t.Setenv("XDG_STATE_HOME", s.path("state")) // of imports, backups and restores
 	return s

@@ -33,7 +33,7 @@ func TestRequestsUnderFaults(t *testing.T) {
 		t.Skip("run make campaign NAME=etcd-compare")
 	}
 	seed := cmp.Or(*seedFlag, rand.Uint64())
-	k := faults.StartKeyspace(t, seed)
+	k := faults.Start(t, seed).Keyspace()
 	d := &deployment{t: t, ctx: t.Context(), kv: k.Rows}
 	for _, endpoint := range k.Endpoints {
 		d.clients = append(d.clients, k.Client(endpoint))

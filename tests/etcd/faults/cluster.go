@@ -22,7 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// Cluster is three hosts, with links between all their processes.
+// Cluster is three hosts.
 type Cluster struct {
 	*process.Production
 	Dir    string
@@ -33,8 +33,18 @@ type Cluster struct {
 	gatewayFlags []string // at the end of each gateway's arguments
 }
 
-// Start starts a cluster for a test. Its directory remains if the test fails.
+// Start starts a cluster with a process for each role. Its directory remains if the test fails.
 func Start(t *testing.T, seed uint64) *Cluster {
+	return start(t, seed, process.ProductionOptions{Links: true, SeparateRoles: true})
+}
+
+// StartHosts is like Start, with one process for each host. A fault then hits all roles of that host.
+// This cluster has no links to cut.
+func StartHosts(t *testing.T, seed uint64) *Cluster {
+	return start(t, seed, process.ProductionOptions{})
+}
+
+func start(t *testing.T, seed uint64, o process.ProductionOptions) *Cluster {
 	binary := os.Getenv(process.BinaryVariable)
 	require.NotEmpty(t, binary, "set %s, or run the test through make", process.BinaryVariable)
 
@@ -52,7 +62,8 @@ func Start(t *testing.T, seed uint64) *Cluster {
 	defer cancel()
 
 	c := &Cluster{Dir: dir, Random: rand.New(rand.NewPCG(seed, 0)), t: t}
-	c.Production, err = process.StartProduction(ctx, process.ProductionOptions{Binary: binary, Dir: dir, Links: true, SeparateRoles: true})
+	o.Binary, o.Dir = binary, dir
+	c.Production, err = process.StartProduction(ctx, o)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, errors.Join(c.Exited(), c.Kill())) })
 
@@ -102,11 +113,11 @@ func (k *Keyspace) Close() error {
 	return err
 }
 
-// StartKeyspace starts a cluster with one keyspace, for the length of a test.
-func StartKeyspace(t *testing.T, seed uint64, gatewayFlags ...string) *Keyspace {
-	k, err := Start(t, seed).Open("app", gatewayFlags...)
-	require.NoError(t, err)
-	t.Cleanup(k.Rows.Close)
+// Keyspace is Open for the length of the test.
+func (c *Cluster) Keyspace(gatewayFlags ...string) *Keyspace {
+	k, err := c.Open("app", gatewayFlags...)
+	require.NoError(c.t, err)
+	c.t.Cleanup(k.Rows.Close)
 	return k
 }
 

@@ -6,5 +6,5 @@
 // they can still ask a gateway that has lost touch with the cluster.
 //
 // A fault of the sequencer hits the store that leads the journal just before. With Takeover, it fails
-// unless another store leads the journal while the fault lasts, and all gateways accept writes again.
+// unless another store leads the journal while the fault lasts, and the other gateways accept writes again.
 package faults

@@ -78,7 +78,7 @@ func (k *Keyspace) Inject(ctx context.Context, f Fault, during func(Outage)) err
 
 	outage := k.Cluster.outage(victims)
 	if err == nil && f.Takeover {
-		err = k.awaitTakeover(ctx, f.Action, victims[0])
+		err = k.awaitTakeover(ctx, f.Action, victims[0], outage.Serving)
 	}
 	if err == nil {
 		during(outage)
@@ -99,7 +99,7 @@ func (k *Keyspace) Inject(ctx context.Context, f Fault, during func(Outage)) err
 
 func (c *Cluster) outage(victims []*process.Role) (o Outage) {
 	for i, g := range c.Gateways {
-		if slices.Contains(victims, g.Role) {
+		if slices.ContainsFunc(victims, func(r *process.Role) bool { return r.Process == g.Process }) {
 			o.Hit = append(o.Hit, i)
 		} else {
 			o.Serving = append(o.Serving, i)

@@ -16,8 +16,8 @@ import (
 // takeoverLimit is the time in which a role must get a holder. It allows for a busy machine.
 const takeoverLimit = 30 * time.Second
 
-// awaitTakeover waits until another store leads the journal, and all gateways accept writes.
-func (k *Keyspace) awaitTakeover(ctx context.Context, a Action, old *process.Role) error {
+// awaitTakeover waits until another store leads the journal, and the serving gateways accept writes.
+func (k *Keyspace) awaitTakeover(ctx context.Context, a Action, old *process.Role, serving []int) error {
 	ctx, cancel := context.WithTimeout(ctx, takeoverLimit)
 	defer cancel()
 
@@ -29,8 +29,8 @@ func (k *Keyspace) awaitTakeover(ctx context.Context, a Action, old *process.Rol
 		}
 		return err
 	})
-	for _, endpoint := range k.Endpoints {
-		err = errors.Join(err, k.awaitWrite(ctx, endpoint))
+	for _, i := range serving {
+		err = errors.Join(err, k.awaitWrite(ctx, k.Endpoints[i]))
 	}
 
 	if err == nil {

@@ -27,8 +27,9 @@
 // `make campaign NAME=etcd-robustness` runs four kinds of traffic of
 // go.etcd.io/etcd/tests/v3/robustness, with watches and compactions. Faults come at any moment. They
 // include killing all processes of a role, and killing, pausing and cutting off the sequencer until
-// it has been replaced. etcd's validation then checks linearizability, the guarantees of watches,
-// and reads at old revisions. A check that is skipped, or has nothing to check, fails the test.
+// it has been replaced, with separate roles and with one process for each host. etcd's validation
+// then checks linearizability, the guarantees of watches, and reads at old revisions. A check that is
+// skipped, or has nothing to check, fails the test.
 //
 // The last two checks need the persisted requests, which etcd's own tests take from its write-ahead
 // log. Here they come from the journal's rows in the stores, without a gateway's help.

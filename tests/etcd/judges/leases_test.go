@@ -35,7 +35,7 @@ type holders struct {
 // TestLeases lets each fault of the sequencer, and some of a gateway, last until an abandoned lease has ended.
 func TestLeases(t *testing.T) {
 	t.Parallel()
-	k := faults.StartKeyspace(t, *seed)
+	k := faults.Start(t, *seed).Keyspace()
 	h := &holders{t: t, pinned: map[int]string{}}
 	for _, endpoint := range k.Endpoints {
 		h.clients = append(h.clients, k.Client(endpoint))

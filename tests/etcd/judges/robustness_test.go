@@ -3,6 +3,7 @@ package judges
 import (
 	"flag"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ var workloads = []struct {
 	{"kubernetes-deletes", traffic.KubernetesCreateDelete, 3 * time.Second},
 }
 
-// Each role gets a history of its own. The pauses outlast an election, or a trim of the journal.
+// Each role gets a history of its own, and so do whole hosts. The pauses outlast an election, or a trim of the journal.
 var schedules = []struct {
 	name   string
 	faults []faults.Fault
@@ -57,6 +58,11 @@ var schedules = []struct {
 		faults.Pause.For(6*time.Second, faults.LeadingScheduler),
 		faults.Kill.For(0, faults.AllSchedulers),
 	}},
+	{"hosts", []faults.Fault{ // each is one process
+		{Action: faults.Kill, Target: faults.Sequencer, Takeover: true, Length: time.Second},
+		{Action: faults.Pause, Target: faults.Sequencer, Takeover: true, Length: time.Second},
+		faults.Kill.For(0, faults.AllStores),
+	}},
 }
 
 func TestRobustness(t *testing.T) {
@@ -68,10 +74,14 @@ func TestRobustness(t *testing.T) {
 	for _, w := range workloads {
 		for _, s := range schedules {
 			t.Run(w.name+"/"+s.name, func(t *testing.T) {
-				k := faults.StartKeyspace(t, *seed, progressFlag+"100ms")
-				start := feedPosition(t, k.Rows)
+				start, progress := faults.Start, progressFlag
+				if s.name == "hosts" {
+					start, progress = faults.StartHosts, strings.Replace(progressFlag, "etcd.", "gateway.etcd.", 1)
+				}
+				k := start(t, *seed).Keyspace(progress + "100ms")
+				first := feedPosition(t, k.Rows)
 				reports := recordTraffic(t, k, w.traffic, w.compaction, s.faults)
-				persisted := append(readJournal(t, k.Rows, start), uncertainCompactions(reports)...)
+				persisted := append(readJournal(t, k.Rows, first), uncertainCompactions(reports)...)
 
 				checkCoverage(t, reports)
 				narrowSearch(t, reports, persisted)
