@@ -40,7 +40,8 @@ type Appender struct {
 }
 
 // OpenAppender returns an Appender for the user keys in [from, to), which must be in the region. It
-// returns ErrAppenderEnded if one of these keys is locked, or has changed after a timestamp.
+// returns ErrAppenderEnded if one of these keys is locked, or has changed after a timestamp. It ends
+// any other Appender on these keys.
 //
 // onEnd is called once when the Appender ends. It must not block.
 func (kv *KV) OpenAppender(ctx context.Context, ref region.Ref, from, to []byte, since uint64, onEnd func()) (*Appender, error) {
@@ -67,6 +68,7 @@ func (kv *KV) OpenAppender(ctx context.Context, ref region.Ref, from, to []byte,
 	}
 	a.term = view.Term()
 	kv.settler.settled(view.Region(), a.term) // so that the first commit need not wait
+	kv.appenders.end(ref.Region, a.overlaps) // appends take no notice of each other
 	kv.appenders.add(a)
 	return a, nil
 }
@@ -93,6 +95,11 @@ func (kv *KV) checkUnchanged(view backend.Snapshot, keys engine.Range, since uin
 		return ErrAppenderEnded
 	}
 	return errors.Join(err, versions.Err())
+}
+
+// REQUIRES: appenders.mu.
+func (a *Appender) overlaps(other *Appender) bool {
+	return a.watched.Contains(other.watched.From) || other.watched.Contains(a.watched.From)
 }
 
 // Term returns the leader's term, with which the Appender ends.

@@ -153,3 +153,16 @@ func TestAppenderOpensOnlyOnAnUnchangedRange(t *testing.T) {
 	a.ref = a.one([]byte("j"))
 	require.ErrorIs(t, a.open(committed), txn.ErrAppenderEnded, "a part in another region")
 }
+
+// Appends take no notice of each other, so the second Appender would overwrite the first one's commits.
+func TestAppenderEndsAnEarlierOneOnItsRange(t *testing.T) {
+	a := startAppending(t)
+	first := a.Appender
+	_, err := a.kv.OpenAppender(t.Context(), a.ref, []byte("m"), []byte("n"), begun, func() {})
+	require.NoError(t, err)
+	require.False(t, first.Ended())
+
+	require.NoError(t, a.open(begun))
+	require.True(t, first.Ended())
+	require.False(t, a.Ended())
+}
