@@ -130,6 +130,10 @@ func (w *writer) finishUnchanged(ctx context.Context, st *state, writes []*write
 // commit writes and publishes a batch. It returns client.ErrConflict only if the entry has certainly
 // not been written, and never will be.
 func (w *writer) commit(ctx context.Context, tx *client.Tx, b *batch) error {
+	if w.replica != nil && !w.replica.Leads() { // the keyspace may have been disabled during the evaluation
+		return errMoved
+	}
+
 	e := b.entry
 	w.kv.Internal().CommitAfter(tx, max(e.start, tx.StartTS()))
 	if err := errors.Join(putEncoded(tx, e.from, e.encoded), w.turn.end(tx)); err != nil {

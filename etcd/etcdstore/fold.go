@@ -57,21 +57,21 @@ func (f *folder) step(ctx context.Context, st *state) error {
 		return err
 	}
 
-	if unfolded := st.entriesAfter(present.folded); f.writesItself() && foldIsDue(unfolded) {
+	if unfolded := st.entriesAfter(present.folded); f.writesItself() && foldIsDue(unfolded, min(foldBytes, f.tailLimit()/2)) {
 		present, err = f.fold(ctx, tx, present, unfolded)
 	}
 	f.waiting = append(f.waiting, agingCheckpoint{present, time.Now()})
-	f.release(st, st.size > maxTailBytes/2 && present.folded != st.base.folded)
+	f.release(st, st.size > f.tailLimit()/2 && present.folded != st.base.folded)
 	return err
 }
 
-func foldIsDue(unfolded []*entry) bool {
+func foldIsDue(unfolded []*entry, bytes int) bool {
 	if len(unfolded) == 0 {
 		return false
 	}
 
 	age := time.Since(unfolded[0].arrived)
-	return age >= foldOverdue || unfolded[len(unfolded)-1].own && (age >= foldAge || sizeOf(unfolded) >= foldBytes)
+	return age >= foldOverdue || unfolded[len(unfolded)-1].own && (age >= foldAge || sizeOf(unfolded) >= bytes)
 }
 
 // fold writes the first of the entries that follow the transaction's checkpoint. It returns the new

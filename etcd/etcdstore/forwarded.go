@@ -74,6 +74,9 @@ func (s *Store) serveForwarded(ctx context.Context, call *sequencerpb.Call, memo
 	}
 
 	hold := func(total int) error {
+		if call.Method == sequencerpb.Method_LEASES && total > maxWriteBytes { // a write has that limit anyway
+			return errWriteTooLarge
+		}
 		if !memory.tryHold(total) {
 			return errDeclined
 		}

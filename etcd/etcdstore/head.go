@@ -47,6 +47,10 @@ func (s *Store) Head() Head {
 // Sync returns a head that includes every write that was acknowledged before the call, by any store.
 func (s *Store) Sync(ctx context.Context) (Head, error) {
 	_, err := s.confirm().wait(ctx)
+
+	// The lease can confirm a state that is being published, and that the head does not show yet.
+	s.publisher.mu.Lock()
+	defer s.publisher.mu.Unlock()
 	return s.Head(), err
 }
 

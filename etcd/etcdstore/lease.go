@@ -144,9 +144,27 @@ func (s *Store) serveGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.
 
 // LeaseTimeToLive describes a lease. The response has the TTL -1 if the lease does not exist.
 func (s *Store) LeaseTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	return dispatch(ctx, s, sequencerpb.Method_TIME_TO_LIVE, req, (*Store).serveTimeToLive)
+	resp, err := dispatch(ctx, s, sequencerpb.Method_TIME_TO_LIVE, req, (*Store).serveTimeToLive)
+	if err != nil || !req.Keys || resp.TTL < 0 {
+		return resp, err
+	}
+
+	// Only the deadline needs the sequencer. The keys might fit neither its memory nor its link.
+	return serveRead(ctx, s, namedLease(req.ID), false, func(e *evaluation) (*pb.LeaseTimeToLiveResponse, error) {
+		listed := &pb.LeaseTimeToLiveResponse{Header: header(e.state.revision), ID: req.ID, TTL: -1}
+		if e.lease(req.ID).exists() {
+			listed.GrantedTTL, listed.TTL = resp.GrantedTTL, resp.TTL
+			e.visitBound(req.ID, func(key []byte) bool {
+				e.account(rowOverhead + len(key))
+				listed.Keys = append(listed.Keys, key)
+				return true
+			})
+		}
+		return listed, nil
+	})
 }
 
+// serveTimeToLive lists no keys.
 func (s *Store) serveTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	named := namedLease(req.ID)
 	return serveRead(ctx, s, named, false, func(e *evaluation) (*pb.LeaseTimeToLiveResponse, error) {
@@ -159,20 +177,18 @@ func (s *Store) serveTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequ
 		clock := s.expiry.latestTime(e.state.base.at)
 		remaining := e.actual(l, clock).deadline - clock - 1
 		resp.GrantedTTL, resp.TTL = l.ttl, min(max(remaining/1000, 0), l.ttl)
-		if req.Keys {
-			e.visitBound(l.id, func(key []byte) bool {
-				e.account(rowOverhead + len(key))
-				resp.Keys = append(resp.Keys, key)
-				return true
-			})
-		}
 		return resp, nil
 	})
 }
 
-// LeaseLeases lists the leases in the order of their deadlines.
+// LeaseLeases lists the leases in the order of their deadlines. If they are too many for the sequencer's
+// memory, the gateway lists them, and knows only their stored deadlines.
 func (s *Store) LeaseLeases(ctx context.Context, req *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	return dispatch(ctx, s, sequencerpb.Method_LEASES, req, (*Store).serveLeases)
+	resp, err := dispatch(ctx, s, sequencerpb.Method_LEASES, req, (*Store).serveLeases)
+	if IsTooLarge(err) {
+		return s.serveLeases(ctx, req)
+	}
+	return resp, err
 }
 
 func (s *Store) serveLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {

@@ -15,7 +15,7 @@ const maxTimestampLead = 3 * time.Second
 const jumpStored = time.Minute
 
 // leaseClock has the time of stored deadlines, in Unix milliseconds. That is the time of the
-// scheduler's timestamps, which all gateways share. The gateway's own date is never used. Its
+// scheduler's timestamps, which all servers share. The server's own date is never used. Its
 // monotonic clock continues the time between two timestamps, and shows when the timestamps jump.
 type leaseClock struct {
 	now    func() time.Time             // only the differences of its results count
@@ -77,7 +77,7 @@ func (c *leaseClock) lastJump() int64 {
 	return c.jumpedTo
 }
 
-// forgetStoredJump is called while another gateway is the sequencer. Once that has stored the true
+// forgetStoredJump is called while another Store is the sequencer. Once that has stored the true
 // deadlines, afterJump would only give abandoned leases their full time again.
 func (c *leaseClock) forgetStoredJump() {
 	c.mu.Lock()

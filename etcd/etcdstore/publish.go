@@ -57,6 +57,8 @@ func (s *Store) update(change func(*state) *state) *state {
 }
 
 func (s *Store) publish(last, st *state) {
+	s.countTail(st, +1)
+	s.countTail(last, -1)
 	if st == nil {
 		s.current.Store(nil)
 		s.termChanged.raise()
@@ -78,7 +80,7 @@ func (s *Store) publish(last, st *state) {
 	s.push(added)
 	s.head.setState(st)
 	s.expiry.noteChanges(added, complete)
-	if st.size > maxTailBytes/2 {
+	if st.size > s.tailLimit()/2 {
 		s.foldDue.raise()
 	}
 }

@@ -202,7 +202,7 @@ func (r *rounds) readAfter(ctx context.Context, journal *journalReader, last *st
 			continue
 		}
 
-		// Another gateway has trimmed entries that this one has not read. The last entry is never
+		// Another Store has trimmed entries that this one has not read. The last entry is never
 		// trimmed, so there always is such a gap.
 		if e.from != newest.to {
 			return nil, position{}, errMustReload
@@ -271,6 +271,10 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx, last *state) (*state
 // load returns the state in the snapshot of tx, if that can be served and continues last. It returns
 // the history also with an error, as far as it has read it.
 func (r *rounds) load(ctx context.Context, tx *client.Tx, last *state) (st *state, _ history, _ error) {
+	if err := r.checkKeyspace(ctx); err != nil {
+		return nil, history{}, err
+	}
+
 	base, err := readCheckpoint(ctx, tx)
 	if err == nil {
 		err = base.history.checkServable(ctx, r.kv)

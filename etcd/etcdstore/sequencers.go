@@ -7,10 +7,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // unusedTime is how long a sequencer stays without subscribers.
@@ -30,7 +32,7 @@ type SequencerOptions struct {
 	Open func(keyspace uint32) (Options, error)
 
 	// All keyspaces share these amounts of memory.
-	RequestBytes, CacheBytes int
+	RequestBytes, CacheBytes, TailBytes int
 }
 
 // Sequencers runs a store's sequencers. Each begins with the first subscription to its keyspace, and
@@ -38,6 +40,7 @@ type SequencerOptions struct {
 type Sequencers struct {
 	o      SequencerOptions
 	memory *requestMemory
+	tails  atomic.Int64 // the sizes of the sequencers' states
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -150,7 +153,7 @@ func (q *Sequencers) open(request *sequencerpb.Subscribe) (*Store, error) {
 	}
 
 	s := newStore(o)
-	s.host, q.stores[id] = q, s
+	s.host, s.keyspaceID, q.stores[id] = q, id, s
 	q.divideCache()
 	s.start()
 	q.running.Go(func() { q.supervise(id, s) })
@@ -162,6 +165,35 @@ func (q *Sequencers) divideCache() {
 	for _, s := range q.stores {
 		s.SetCacheBytes(q.o.CacheBytes / len(q.stores))
 	}
+}
+
+// tailLimit returns the size of the state at which writes wait for a fold. As with requests, a keyspace
+// may hold as much as all keyspaces of its store leave free.
+func (s *Store) tailLimit() int {
+	if s.host == nil {
+		return maxTailBytes
+	}
+	return min(max(s.host.o.TailBytes-int(s.host.tails.Load()), minTailBytes), maxTailBytes)
+}
+
+// countTail adds the size of a state to the sum of its store, or subtracts it. The state may be nil.
+func (s *Store) countTail(st *state, sign int64) {
+	if s.host != nil && st != nil {
+		s.host.tails.Add(sign * int64(st.size))
+	}
+}
+
+// checkKeyspace fails if a sequencer's client has found a later keyspace with the same name.
+func (s *Store) checkKeyspace(ctx context.Context) error {
+	if s.host == nil {
+		return nil
+	}
+
+	found, err := s.kv.Keyspace(ctx)
+	if err == nil && found.ID != s.keyspaceID {
+		return client.ErrKeyspaceNotFound
+	}
+	return err
 }
 
 // supervise ends a sequencer when it is deposed or unused, or the store stops.

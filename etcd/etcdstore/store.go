@@ -55,6 +55,7 @@ type Store struct {
 	links      *Links      // may be nil
 	replica    Replica     // likewise
 	host       *Sequencers // set with replica
+	keyspaceID uint32      // likewise
 	patience   time.Duration
 	opened     time.Time
 	kv         *client.Client

@@ -77,10 +77,10 @@ func (t *turn) end(tx *client.Tx) error {
 	return tx.Delete(rowKey(etcdrow.Turn))
 }
 
-// isClaiming reports whether the gateway may have a claim that it has not used.
+// isClaiming reports whether the writer may have a claim that it has not used.
 func (t *turn) isClaiming() bool { return t.losses > 0 }
 
-// giveUp ends the gateway's turn if it has nothing to commit.
+// giveUp ends the writer's turn if it has nothing to commit.
 func (t *turn) giveUp(ctx context.Context, kv *client.Client) {
 	if t.claim != nil && t.isOwn() {
 		writeClaim(ctx, kv, nil)

@@ -170,7 +170,7 @@ func (u *Undo) nextRevision(tx *client.Tx, st *state) (int64, error) {
 	return revision, nil
 }
 
-// foldAll also makes a gateway's fold that is still in progress fail, which could overwrite keys.
+// foldAll also makes a sequencer's fold that is still in progress fail, which could overwrite keys.
 func (u *Undo) foldAll(ctx context.Context) (err error) {
 	for more := true; more && err == nil; {
 		err = u.update(ctx, func(tx *client.Tx, st *state) error {

@@ -12,8 +12,8 @@ import (
 const (
 	waitingInterval = 5 * time.Millisecond // between two attempts while writes are held back
 
-	// maxTailBytes is the size of a state at which writes wait for a fold.
-	maxTailBytes = 64 << 20
+	// Writes wait for a fold when the state has reached a size between these two. See tailLimit.
+	minTailBytes, maxTailBytes = 1 << 20, 64 << 20
 
 	// maxUrgentTailBytes is the same for renewals and changes of term. They must not wait for the fold
 	// of the large entries that a dead sequencer has left.
@@ -83,7 +83,7 @@ func (w *writer) step(ctx context.Context) (held bool, _ error) {
 		return false, nil
 	}
 
-	take, full := w.queue.takeWrites, st.size >= maxTailBytes
+	take, full := w.queue.takeWrites, st.size >= w.tailLimit()
 	if full && st.size < maxUrgentTailBytes && w.queue.hasUrgentWrites() {
 		take, full = w.queue.takeUrgentWrites, false
 	}

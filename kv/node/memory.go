@@ -142,6 +142,9 @@ func (s shares) deletedRuns() int64 { return min(max(s.spare/32/mib, 2), 64) * m
 // of what the shares leave.
 func (s shares) etcdRows() int64 { return min(max(s.spare/16/mib, 4), 512) * mib }
 
+// etcdTails returns the memory for the changes that those sequencers have not folded yet, likewise.
+func (s shares) etcdTails() int64 { return min(max(s.spare/8/mib, 32), 1024) * mib }
+
 // window returns the flow control window of incoming streams. A stream carries at most that much in a
 // round trip, and holds that much while the store does not read it. gRPC has one size for all streams,
 // so the window grows only as far as 128 full ones fit into what the shares leave.

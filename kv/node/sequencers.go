@@ -11,7 +11,8 @@ func (n *Node) newSequencing(b backend.Backend) *sequencing.Service {
 	return sequencing.New(sequencing.Options{
 		ClusterID: n.ident.cluster, Catalog: servedCatalog{n}.Index, Replicas: n.store, Backend: b, Txn: n.txn,
 		Scheduler: n.client, DialOptions: n.storeDialOptions(), TLS: &n.config.Security,
-		RequestBytes: int(n.memory.requests), CacheBytes: int(n.memory.etcdRows()), Logger: n.log,
+		RequestBytes: int(n.memory.requests), CacheBytes: int(n.memory.etcdRows()), TailBytes: int(n.memory.etcdTails()),
+		Logger: n.log,
 	})
 }
 

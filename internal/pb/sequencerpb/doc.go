@@ -1,3 +1,3 @@
-// Package sequencerpb has the messages between a gateway and the gateway that sequences a keyspace
+// Package sequencerpb has the messages between a gateway and the store that sequences a keyspace
 // of etcd's API. Package etcdstore describes the protocol.
 package sequencerpb

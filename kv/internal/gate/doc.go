@@ -11,7 +11,7 @@
 // waits briefly for a newer catalog, and delays requests above a quota. A [Watch] applies them to
 // a stream of changes, for as long as it is open.
 //
-// An etcd keyspace takes writes only from gateways, imports and restores (etcd.go).
+// An etcd keyspace takes writes only from servers, imports and restores (etcd.go).
 //
 // Only region errors, locks and the waits for locks name keys that the caller may not read.
 // [Gate.HideBounds], [Gate.CheckLocks], [Gate.VisibleWaits] and [Gate.Redact] check those before a

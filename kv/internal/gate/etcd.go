@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// One foreign row can make an etcd keyspace unreadable, so only gateways write to it while
+// One foreign row can make an etcd keyspace unreadable, so only stores and gateways write to it while
 // it is served. Any user with the right to write may also run an import or a restore, and the
 // requests of those have no mark of their own. They pass in two ways:
 //

@@ -41,8 +41,8 @@ type Options struct {
 	DialOptions []grpc.DialOption // for the stores, with the store's own credentials
 	TLS         *security.TLS
 
-	RequestBytes, CacheBytes int
-	Logger                   *slog.Logger
+	RequestBytes, CacheBytes, TailBytes int
+	Logger                              *slog.Logger
 }
 
 // Service is the service of sequencer.proto on one store. It is also a prometheus.Collector.
@@ -64,7 +64,7 @@ var (
 func New(o Options) *Service {
 	s := &Service{o: o}
 	s.Sequencers = etcdstore.NewSequencers(etcdstore.SequencerOptions{
-		ClusterID: o.ClusterID, Open: s.open, RequestBytes: o.RequestBytes, CacheBytes: o.CacheBytes,
+		ClusterID: o.ClusterID, Open: s.open, RequestBytes: o.RequestBytes, CacheBytes: o.CacheBytes, TailBytes: o.TailBytes,
 	})
 	return s
 }
