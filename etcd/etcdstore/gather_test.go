@@ -19,7 +19,7 @@ func TestPausesBetweenCommits(t *testing.T) {
 			}
 
 			g.noteCommit(took, callers)
-			g.pause(q)
+			g.notePause(g.pause(q))
 			return time.Since(began)
 		}
 
@@ -27,9 +27,14 @@ func TestPausesBetweenCommits(t *testing.T) {
 		require.Equal(t, reaction, pause(commit, manyCallers, manyCallers))
 		require.Equal(t, 2*commit, pause(commit, manyCallers, manyCallers-1))
 
-		for range 2 {
-			require.Equal(t, maxGatherTime, pause(3*commit, manyCallers, 1))
-		}
 		require.Zero(t, pause(time.Second, manyCallers, 1))
+
+		// Callers who are too distant for a pause get none for a while.
+		for range fruitlessPauses {
+			require.Equal(t, maxGatherTime, pause(4*commit, manyCallers, 1))
+		}
+		require.Zero(t, pause(commit, manyCallers, manyCallers))
+		time.Sleep(withoutPauses) //sleep: virtual time
+		require.Equal(t, reaction, pause(commit, manyCallers, manyCallers))
 	})
 }

@@ -73,7 +73,11 @@ func (p *pipeline) awaitRoom(q *queue) {
 	p.mu.Lock()
 	g := p.gathering
 	p.mu.Unlock()
-	g.pause(q)
+	fruitless := g.pause(q)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.gathering.notePause(fruitless)
 }
 
 // drain returns when no entry is in flight.
