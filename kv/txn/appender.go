@@ -68,7 +68,7 @@ func (kv *KV) OpenAppender(ctx context.Context, ref region.Ref, from, to []byte,
 	}
 	a.term = view.Term()
 	kv.settler.settled(view.Region(), a.term) // so that the first commit need not wait
-	kv.appenders.end(ref.Region, a.overlaps) // appends take no notice of each other
+	kv.appenders.end(ref.Region, a.overlaps)  // appends take no notice of each other
 	kv.appenders.add(a)
 	return a, nil
 }
