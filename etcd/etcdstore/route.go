@@ -176,7 +176,7 @@ func interpret(result *sequencerpb.Result, resp proto.Message) error {
 		if result.Code != uint32(codes.OK) {
 			return status.Error(codes.Code(result.Code), result.Message)
 		}
-		return errcode.New(result.ErrorCode, result.Message)
+		return errcode.New(errcode.FromServer(result.ErrorCode), result.Message)
 	case sequencerpb.Outcome_DECLINED:
 		return errDeclined
 	case sequencerpb.Outcome_MOVED:

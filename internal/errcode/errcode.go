@@ -22,6 +22,13 @@ func Of(err error) (Entry, error) {
 	return Table[len(Table)-1], err
 }
 
+// FromServer returns a code that another server has sent, or [Failed] if the table lacks that code.
+// A server of a later release may know more codes.
+func FromServer(code string) string {
+	entry, _ := Of(New(code, ""))
+	return entry.Code
+}
+
 // Has reports whether err or an error that it wraps has one of the codes, even if another decides.
 func Has(err error, codes ...string) bool {
 	found := codesIn(err)

@@ -135,3 +135,8 @@ func TestStrayCodesAreFound(t *testing.T) {
 		require.Len(t, strayCodes(t, "a.go", []byte("package a\n"+source), known), strays, source)
 	}
 }
+
+func TestACodeOfALaterReleaseIsAFailure(t *testing.T) {
+	require.Equal(t, TooOld, FromServer(TooOld))
+	require.Equal(t, Failed, FromServer("not_invented_yet"))
+}
