@@ -27,6 +27,9 @@ func (internals) LimitLocks(tx *Tx, ttl time.Duration) { tx.lockLimit = max(ttl,
 // LeaderOf returns the address of the store to which the client sends its next request for a
 // transactional key. That is the leader if a request for the key has just succeeded.
 func (c internals) LeaderOf(ctx context.Context, key []byte) (addr string, _ error) {
+	if c.pair != nil {
+		return onSite1(ctx, c.Client, func(c *Client) (string, error) { return c.Internal().LeaderOf(ctx, key) })
+	}
 	keys, err := c.txnKeys(ctx)
 	if err != nil {
 		return "", err
