@@ -100,7 +100,7 @@ func (r *recipe) lostStores() (n int) {
 // A block that is not typed is a piece of a file, or says why not and names only tests that exist.
 func TestWhatTheManualLeavesOutIsTestedElsewhere(t *testing.T) {
 	root, _, recipes := manual(t)
-	sources := readSources(t, root)
+	sources := readSources(t, root) + readSources(t, ".") // the first call leaves out this package
 	for _, r := range recipes {
 		for _, s := range r.steps {
 			switch s.action {
