@@ -33,7 +33,7 @@
 //   - A wrong date deletes no key and no old version, delays no expiry, and moves no timestamp.
 //   - No caller of an application waits between two successes for longer than the event allows:
 //     2 seconds for a planned operation, 7 for the loss of a host, and 15 for a broken link.
-//     Kubernetes gets 14 if a host falls silent, for the reason in ADR 0079.
+//     Kubernetes gets 14 if a host falls silent, for the reason in ADR 0079. The upgrade gets 5.
 //   - `flotilla status` always responds, names the nuisance and each fault that lasts, and has no
 //     other finding that the event does not explain. During a fault it blames no other host.
 //   - Disk, memory and CPU level off in the quiet time before the restore. The short form has none.

@@ -18,6 +18,10 @@ const (
 	cutLimit     = 15 * time.Second
 )
 
+// upgradeLimit replaces plannedLimit in the upgrade. A scheduler of 0.6.0 does not release the three
+// seconds of timestamps that it has reserved, so its upgraded successor waits for them.
+const upgradeLimit = plannedLimit + 3*time.Second
+
 // kubernetesLimit replaces lossLimit if a host falls silent. The API server keeps its watches and
 // every third request on that host for 10 seconds, and has no flag for that time. The request in
 // progress then fails, and a watch resumes.

@@ -12,7 +12,7 @@ import (
 // The planned operations, each as its page of the manual describes it.
 
 func (y *year) upgrade() {
-	y.planned("upgrade", func() {
+	y.during(event{name: "upgrade", limit: upgradeLimit, findings: hostDown}, func() {
 		y.run("yes '' | dpkg --install new.deb")
 		for _, host := range y.hosts {
 			y.install("new.deb", host)
@@ -21,7 +21,7 @@ func (y *year) upgrade() {
 
 		// With these, the hour has as many rounds of garbage collection as a day has by default.
 		y.run("flotilla config set gc.life-time=3m gc.run-interval=25s")
-	}, hostDown...)
+	})
 	y.status.awaitNuisance()
 }
 
