@@ -62,9 +62,16 @@ func (p *pair) prepareChanges(k *kubernetes) []change {
 			require.Equal(p.t, s.rows("shop", before), s.rows("shop", s.now()))
 		}},
 		{"a mistake in Kubernetes is undone", func() {
+			// The API server panics if the key of its compactions vanishes, so the undo must not precede that key.
 			// The sequencer commits with a timestamp that may be 50 ms older than the request. A read forces a later one.
-			before := s.now()
-			s.rows(kubeApp, before)
+			var before client.Timestamp
+			wait.NoError(s.t, "the API server has begun to compact", func() error {
+				before = s.now()
+				if _, found := s.rows(kubeApp, before)["compact_rev_key"]; !found {
+					return errors.New("it has not written its key")
+				}
+				return nil
+			})
 
 			k.await(http.MethodPost, configMaps, `{"metadata": {"name": "mistake"}}`, http.StatusCreated, http.StatusConflict)
 			s.undo(kubeApp, before)
