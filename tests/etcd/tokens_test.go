@@ -4,6 +4,7 @@ package etcd
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -93,7 +94,12 @@ func (s tokenSite) npmEtcd3() {
 	out, err := exec.CommandContext(s.ctx, "npm", "ci", "--prefix", dir, "--ignore-scripts", "--no-audit", "--no-fund").CombinedOutput()
 	require.NoError(s.t, err, "%s", out)
 
-	args := append([]string{filepath.Join(dir, "password.cjs"), s.holder.Dir, s.holder.Name}, s.holder.Endpoints...)
+	// grpc-js sends its host as the server name, and Node.js rejects an IP address there. Only the proxy's
+	// address has a name.
+	_, port, err := net.SplitHostPort(s.startNginx("stream"))
+	require.NoError(s.t, err)
+
+	args := []string{filepath.Join(dir, "password.cjs"), s.holder.Dir, s.holder.Name, "https://localhost:" + port}
 	s.t.Setenv("PASSWORD", s.holder.Token)
 	require.Equal(s.t, "passed", s.line(s.start("etcd3", "node", args...)))
 

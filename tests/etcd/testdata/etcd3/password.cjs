@@ -11,9 +11,7 @@ const read = (name) => readFileSync(`${folder}/${name}.pem`);
 function connect(password) {
   const credentials = { rootCertificate: read("ca") };
   if (process.env.CERTIFICATE) Object.assign(credentials, { certChain: read("cert"), privateKey: read("key") });
-  // grpc-js would send a host's IP address as the server name, which Node.js rejects.
-  const grpcOptions = { "grpc.ssl_target_name_override": "localhost" };
-  return new Etcd3({ hosts, credentials, grpcOptions, auth: { username, password } });
+  return new Etcd3({ hosts, credentials, auth: { username, password } });
 }
 
 async function main() {
