@@ -68,8 +68,12 @@ func (s *Store) appending() *openAppender {
 // leasedState returns a state with every entry that anybody has seen before the call. It returns nil
 // unless the Store is a sequencer that knows this without a round.
 func (s *Store) leasedState() *state {
-	if a := s.appending(); a != nil && a.Leased() {
+	switch a := s.appending(); {
+	case a == nil:
+	case a.Leased():
 		return s.current.Load()
+	default:
+		s.roundDue.raise() // a split or a merge does not end the Appender, and only a round replaces it
 	}
 	return nil
 }

@@ -214,6 +214,24 @@ func TestJournalWhoseEndSpansTwoRegionsIsServed(t *testing.T) {
 	})
 }
 
+func TestReadsNeedNoRoundsAfterASplit(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		g := startGateways(t, c)
+		g.moveSequencer(g.stores[0])
+		_, err := g.hosts[0].put(t.Context(), "k", 0)
+		require.NoError(t, err)
+
+		// The split changes the epoch, and no write follows that would notice it.
+		require.NoError(t, g.splitAt(t.Context(), g.encoded([]byte{etcdrow.Journal})))
+		before := g.total().Rounds
+		for n := range 90 {
+			_, err := g.hosts[n%3].running.Load().Range(t.Context(), &pb.RangeRequest{Key: []byte("k")})
+			require.NoError(t, err)
+		}
+		require.LessOrEqual(t, g.total().Rounds-before, uint64(12))
+	})
+}
+
 // A client that has given up on a lock deletes its key, which must not be put after that.
 func TestCanceledWriteDoesNotFollowLaterOnes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
