@@ -5,12 +5,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 const (
 	// timestampLife is how long after its request a timestamp serves new entries. With the two
-	// milliseconds that startAt subtracts, a commit's timestamp is at most 50 ms older than its writes.
+	// milliseconds that startBetween may subtract, a commit's timestamp is at most 50 ms older than its writes.
 	timestampLife = 48 * time.Millisecond
 
 	// timestampRenewal is the age at which a busy writer requests the next timestamp.
@@ -40,7 +41,7 @@ func (w *writer) startAt(ctx context.Context, last client.Timestamp) (client.Tim
 	for now := time.Now(); ; {
 		known, age, request := w.renewTimestamp(ctx, last, now)
 		if known >= last && age < timestampLife {
-			return max(last, client.TimestampOf(known.Time().Add(-time.Millisecond))), nil
+			return startBetween(last, known), nil
 		}
 
 		finished := w.watchForStall(writerLoop)
@@ -50,6 +51,19 @@ func (w *writer) startAt(ctx context.Context, last client.Timestamp) (client.Tim
 			return 0, request.err
 		}
 	}
+}
+
+// startBetween returns a timestamp from last to known that no other writer can have. Writers recognise
+// their entries by the start, so an equal one would make a writer mistake another's entry for its own.
+//
+// known belongs to this writer. So does the upper half of the millisecond before it, because the
+// scheduler allocates far fewer timestamps in that time.
+func startBetween(last, known client.Timestamp) client.Timestamp {
+	current := client.Timestamp(base.ComposeTS(int64(base.Physical(uint64(known))), 0))
+	if last >= current {
+		return known
+	}
+	return max(last, current-base.Millisecond/2)
 }
 
 // renewTimestamp returns the known timestamp and its age. If that timestamp is below least or is

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -199,5 +200,39 @@ func TestEntryIsNoOlderThanItsWritesAllow(t *testing.T) {
 		require.LessOrEqual(t, c.after, must(r.kv.Now(t.Context())), "a later transaction must see the entry")
 		c.apply()
 		require.NoError(t, result().err)
+	}
+}
+
+// Another writer would take an entry with its own start for the entry that it has tried to commit.
+func TestEntriesDoNotStartAtTheTimestampsOfOtherWriters(t *testing.T) {
+	r := start(t)
+	s, replica := r.holding()
+
+	others := make(map[client.Timestamp]bool)
+	ctx, stop := context.WithCancel(t.Context())
+	var allocating sync.WaitGroup
+	allocating.Go(func() {
+		for ctx.Err() == nil {
+			if tx, err := r.kv.Begin(ctx); err == nil {
+				others[tx.StartTS()] = true
+			}
+		}
+	})
+
+	var starts []client.Timestamp
+	for n := range 50 {
+		result := s.begin(operations(putOp("k", fmt.Sprint(n))))
+		c := <-replica.proposed
+		c.apply()
+		require.NoError(t, result().err)
+		require.Less(t, c.after, must(r.kv.Begin(t.Context())).StartTS(), "the entry is ahead of the scheduler")
+		starts = append(starts, c.after)
+	}
+	stop()
+	allocating.Wait()
+
+	require.IsIncreasing(t, starts)
+	for _, start := range starts {
+		require.False(t, others[start], "the scheduler has given %d to another client", start)
 	}
 }

@@ -214,7 +214,7 @@ func (r *rounds) readAfter(ctx context.Context, journal *journalReader, last *st
 		}
 
 		e.previous = newest.start
-		if own := r.lastWritten.Load(); own != nil && own.start == e.start { // the writer may not know yet
+		if own := r.lastWritten.Load(); own != nil && own.from == e.from && own.start == e.start { // the writer may not know yet
 			e = own
 		}
 		entries, newest, size = append(entries, e), e, size+e.size
