@@ -10,7 +10,7 @@ var Sequencer = []Mutant{
 	{"sequencer-below-reads", "an entry commits into a snapshot that a backup has read", "kv/txn/prewrite.go",
 		"commit := c.flight.commit\n", "commit := c.flight.commit\n\tif c.appends {\n\t\tcommit = least\n\t}\n"},
 	{"sequencer-runs-ahead", "a snapshot misses an entry that was acknowledged before it", "etcd/etcdstore/entry_times.go",
-		"known.Time().Add(-time.Millisecond)", "known.Time().Add(time.Second)"},
+		"return startBetween(last, known), nil", "return max(last, known+1000*base.Millisecond), nil"},
 	{"sequencer-misses-writer", "a sequencer confirms its state after another writer's entry", "kv/txn/command.go",
 		"if !c.appends {", "if false {"},
 	{"sequencer-answers-blindly", "a gateway takes any answer for the confirmation of its state", "etcd/etcdstore/questions.go",
