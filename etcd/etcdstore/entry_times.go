@@ -57,7 +57,8 @@ func (w *writer) startAt(ctx context.Context, last client.Timestamp) (client.Tim
 // their entries by the start, so an equal one would make a writer mistake another's entry for its own.
 //
 // known belongs to this writer. So does the upper half of the millisecond before it, because the
-// scheduler allocates far fewer timestamps in that time.
+// scheduler allocates far fewer timestamps in that time, unless its clock stands still. For that case,
+// rounds also compare an entry's position.
 func startBetween(last, known client.Timestamp) client.Timestamp {
 	current := client.Timestamp(base.ComposeTS(int64(base.Physical(uint64(known))), 0))
 	if last >= current {
