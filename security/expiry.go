@@ -84,10 +84,12 @@ func expiresSoon(c *x509.Certificate, now time.Time) bool { return now.After(cer
 
 // ExpiresSoon returns a function that says when our certificate and its authority's expire. A time
 // is zero unless it is so near that Watch warns of it. Like Credentials, the function reads the
-// files again when they change, and keeps the last ones that worked. It is safe for concurrent use.
+// files again when they change, and keeps the last ones that worked. It looks for changes at most once
+// a second, and is safe for concurrent use.
 func (t internals) ExpiresSoon() func(now time.Time) (own, authority time.Time) {
 	var mu sync.Mutex
 	var seen stamp
+	var looked time.Time
 	var inUse []expiring
 	return func(now time.Time) (own, authority time.Time) {
 		if !t.Enabled() {
@@ -95,7 +97,11 @@ func (t internals) ExpiresSoon() func(now time.Time) (own, authority time.Time) 
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if present := t.stamp(); present != seen {
+		present := seen
+		if now.Sub(looked).Abs() >= time.Second {
+			present, looked = t.stamp(), now
+		}
+		if present != seen {
 			seen = present
 			if m, err := t.load(); err == nil { // otherwise Watch logs it
 				inUse = t.expiring(m)

@@ -15,8 +15,10 @@ func TestExpiresSoonFollowsTheCertificateInUse(t *testing.T) {
 	used := ca.Write(t, t.TempDir(), "store", -time.Hour, time.Minute)
 	renewed := ca.Write(t, t.TempDir(), "store", -time.Minute, time.Hour)
 	expiresSoon := used.Internal().ExpiresSoon()
+	now := time.Now()
 	soon := func() bool {
-		own, _ := expiresSoon(time.Now())
+		now = now.Add(time.Second)
+		own, _ := expiresSoon(now)
 		return !own.IsZero()
 	}
 	replace := func(path, with string) {

@@ -1,7 +1,9 @@
 package election
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
@@ -31,9 +33,21 @@ type sighting struct {
 	at       time.Time
 }
 
-// follow returns when the leader key or the pulse has changed. If neither does for as long as
-// the leader's lease, it deletes the leader key.
+// errPulsed ends a wait for the leader's next pulse.
+var errPulsed = errors.New("the leader has renewed its term")
+
+// follow returns when the leader key has changed. If neither that key nor the pulse does for as long
+// as the leader's lease, it deletes the leader key.
 func (e *Elector) follow(ctx context.Context, leader *storage.Item) error {
+	for {
+		if err := e.awaitPulse(ctx, leader); !errors.Is(err, errPulsed) {
+			return err
+		}
+	}
+}
+
+// awaitPulse is like follow, but also returns errPulsed when the pulse has changed.
+func (e *Elector) awaitPulse(ctx context.Context, leader *storage.Item) error {
 	leaderChanged := e.change(storage.LeaderPath, leader.Revision)
 	pulse, err := e.o.KV.Get(ctx, storage.PulsePath)
 	if err != nil {
@@ -54,7 +68,10 @@ func (e *Elector) follow(ctx context.Context, leader *storage.Item) error {
 	over := e.seen.at.Add(time.Duration(millis) * time.Millisecond)
 	if left := over.Sub(e.o.Env.Now()); left > 0 {
 		silence := func(ctx context.Context) error { return e.o.Env.Sleep(ctx, left) }
-		if err := e.first(ctx, leaderChanged, e.change(storage.PulsePath, pulse.Revision), silence); err != nil || e.o.Env.Now().Before(over) {
+		pulsed := func(ctx context.Context) error {
+			return cmp.Or(e.o.KV.AwaitChange(ctx, storage.PulsePath, pulse.Revision), errPulsed)
+		}
+		if err := e.first(ctx, leaderChanged, pulsed, silence); err != nil || e.o.Env.Now().Before(over) {
 			return err
 		}
 	}

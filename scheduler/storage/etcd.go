@@ -102,12 +102,13 @@ func operation(op Op) clientv3.Op {
 	return clientv3.OpPut(op.Key, string(op.Value), clientv3.WithLease(clientv3.LeaseID(op.Lease)))
 }
 
-// AwaitChange implements KV.
+// AwaitChange implements KV. It reads only the member's own copy, which is at least as new as any
+// revision that the member has returned. A linearizable read would cost a round among the members.
 func (e *Etcd) AwaitChange(ctx context.Context, key string, revision int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the watch
 	for {
-		resp, err := e.client.Get(ctx, key, clientv3.WithKeysOnly())
+		resp, err := e.client.Get(ctx, key, clientv3.WithKeysOnly(), clientv3.WithSerializable())
 		if err != nil {
 			return errors.Wrapf(err, "etcd: get %s", key)
 		}
