@@ -43,7 +43,7 @@ type reclaimer struct {
 func (e *Engine) reclaim() {
 	r := &reclaimer{Engine: e, owed: e.last.Load() > 0}
 	idle := &idleCompactor{Engine: e}
-	for env.Real().Sleep(e.life, e.lookEvery) == nil {
+	for env.AwaitTick(e.life, env.Real(), e.lookEvery) == nil {
 		_ = idle.look() // without room reads stay slower, and any other error has ended the engine
 		if err := r.look(); errors.As(err, new(*engine.NoRoom)) {
 			e.opts.Logger.Warn("deleted rows cannot be compacted: the disk is too full; free some space or delete a range", "dir", e.room.dir)

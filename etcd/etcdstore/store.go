@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -182,16 +183,15 @@ func (s *Store) Close() {
 func (s *Store) repeat(
 	ctx context.Context, task string, tick time.Duration, due signal, step func(context.Context, *state) error,
 ) {
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
+	next := env.NextTick(tick)
 	warning := rate.Sometimes{Interval: time.Minute}
 
 	for early := due; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
-			early = due
+		case <-next:
+			next, early = env.NextTick(tick), due
 		case <-early:
 		}
 

@@ -39,7 +39,7 @@ func (p *poller) run(ctx context.Context, interval time.Duration, poll func(cont
 		earliest := time.Now().Add(pollPause)
 		select {
 		case <-ctx.Done():
-		case <-time.After(env.UntilTick(env.Real(), interval)):
+		case <-env.NextTick(interval):
 		case <-p.wanted:
 			time.Sleep(time.Until(earliest))
 		}

@@ -73,11 +73,11 @@ func (r Reporter) wait(ctx context.Context, broken bool) error {
 		return r.Env.Sleep(ctx, reportInterval)
 	}
 	if r.Stores == nil {
-		return r.Env.Sleep(ctx, checkInterval)
+		return env.AwaitTick(ctx, r.Env, checkInterval)
 	}
 
 	for range checkInterval / reportInterval {
-		if err := r.Env.Sleep(ctx, reportInterval); err != nil || len(r.Stores()) > 0 {
+		if err := env.AwaitTick(ctx, r.Env, reportInterval); err != nil || len(r.Stores()) > 0 {
 			return err
 		}
 		if r.Changed != nil && r.Changed() {

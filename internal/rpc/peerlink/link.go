@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 const (
@@ -144,21 +146,13 @@ func (l *Link) Run(conn io.ReadWriteCloser, maxBytes int, handle func([]byte) er
 }
 
 func (l *Link) beat() error {
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
-
-	for {
-		select {
-		case <-l.ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
-
+	for env.AwaitTick(l.ctx, env.Real(), tick) == nil {
 		if l.silentTicks.Add(1) > int64(Timeout/tick) {
 			return ErrSilent
 		}
 		l.Send(nil)
 	}
+	return nil
 }
 
 func (l *Link) write(w io.Writer) error {

@@ -74,6 +74,9 @@ func (e *localEtcd) otherVoters() []*membership.Member {
 	return slices.DeleteFunc(e.Server.Cluster().Members(), func(x *membership.Member) bool { return x.IsLearner || uint64(x.ID) == e.id() })
 }
 
+// settledPause is the time between two checks while the right peer URL is recorded.
+const settledPause = time.Second
+
 // keepPeerURL has this member's peer URL recorded whenever another one is, until the member closes
 // or must refuse to run. One check at the start is not enough: etcd replays earlier changes from
 // its log, and a change that was given up may still be committed.
@@ -85,7 +88,7 @@ func (m mover) keepPeerURL() error {
 		pause = env.UntilTick(m.env, retryPause)
 		self, others := m.local.Server.Cluster().Member(m.local.Server.MemberID()), m.local.otherVoters()
 		if self == nil || len(others) == 0 || self.PeerURLs[0] == m.config.peerURL() { // for a sole voter see TakeSeat
-			settled = m.env.Now()
+			settled, pause = m.env.Now(), env.UntilTick(m.env, settledPause)
 			continue
 		}
 		if err := m.redirect(others, moved); err != nil {

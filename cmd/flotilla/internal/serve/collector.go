@@ -7,6 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/quantity"
 )
 
@@ -29,18 +30,9 @@ func paceCollector(ctx context.Context, limit quantity.Size) {
 	}
 	defer debug.SetGCPercent(defaultGCPercent)
 
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
-
 	percent := defaultGCPercent
 	before, _ := readHeap()
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
-
+	for env.AwaitTick(ctx, env.Real(), time.Second) == nil {
 		allocated, live := readHeap()
 		if next := gcPercent(live, allocated-before, uint64(limit)); next != percent {
 			percent = next
