@@ -43,7 +43,7 @@ func (s *source) secure(transport *http.Transport, verify func(tls.ConnectionSta
 		config := s.tls.client(ours)
 		config.ServerName, _, _ = net.SplitHostPort(addr) // it has been dialled
 		config.VerifyConnection = verify
-		conn := tls.Client(raw, config)
+		conn := tls.Client(network.WithRawCalls(raw), config)
 		if err := conn.HandshakeContext(ctx); err != nil {
 			_ = raw.Close() // nothing was sent
 			if why := s.tls.explain(raw.RemoteAddr(), ours, err); why != nil {

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"reflect"
 	"strings"
 	"time"
@@ -60,9 +59,10 @@ func listenToPeers(c *Config, log *slog.Logger) (l net.Listener, tls *security.P
 			return nil, nil, err
 		}
 	}
-	if l, err = rafthttp.NewListener(url.URL{Scheme: "http", Host: HostOf(c.PeerURLs)}, nil); err != nil {
+	if l, err = net.Listen("tcp", HostOf(c.PeerURLs)); err != nil {
 		return nil, nil, errors.Wrap(err, "peer-urls")
 	}
+	l = timedListener{l}
 	if tls != nil {
 		l = tls.Listener(l)
 	}
@@ -103,13 +103,18 @@ func (p *peerPort) secure(s *etcdserver.EtcdServer) error {
 	if p.tls == nil {
 		return nil
 	}
-	for _, path := range []string{"peerRt", "r.transport.streamRt", "r.transport.pipelineRt"} {
+	const streams = "r.transport.streamRt"
+	for _, path := range []string{"peerRt", streams, "r.transport.pipelineRt"} {
 		theirs := etcdField[*http.Transport](s, path)
 		if theirs == nil {
 			return errors.Errorf("this version of etcd has no HTTP transport %s", path)
 		}
 		ours := probesApart{probes: p.secureCopy(theirs), others: p.secureCopy(theirs)}
 		ours.probes.MaxIdleConnsPerHost = 1
+		if path == streams {
+			dial := dialTimed(p.raft.DialTimeout)
+			ours.probes.DialContext, ours.others.DialContext = dial, dial
+		}
 		theirs.RegisterProtocol("https", ours) // safe while theirs is in use
 	}
 	return nil
