@@ -222,7 +222,7 @@ func (e *Elector) renewer(term *Leadership) func(context.Context) error {
 // watcher returns a task that ends when the leader key changes.
 func (e *Elector) watcher(term *Leadership) func(context.Context) error {
 	return func(ctx context.Context) error {
-		if err := e.o.KV.AwaitChange(ctx, storage.LeaderPath, term.guard.Revision); err != nil {
+		if _, err := e.o.KV.AwaitChange(ctx, storage.LeaderPath, term.guard.Revision); err != nil {
 			return err
 		}
 		return storage.ErrGuardLost

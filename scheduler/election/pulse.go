@@ -1,9 +1,7 @@
 package election
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
@@ -27,27 +25,15 @@ func (e *Elector) renew(ctx context.Context, term *Leadership) error {
 	return err
 }
 
-// sighting is when a member first read a revision of the pulse.
+// sighting is when a member first saw a revision of the pulse.
 type sighting struct {
 	revision int64
 	at       time.Time
 }
 
-// errPulsed ends a wait for the leader's next pulse.
-var errPulsed = errors.New("the leader has renewed its term")
-
 // follow returns when the leader key has changed. If neither that key nor the pulse does for as long
 // as the leader's lease, it deletes the leader key.
 func (e *Elector) follow(ctx context.Context, leader *storage.Item) error {
-	for {
-		if err := e.awaitPulse(ctx, leader); !errors.Is(err, errPulsed) {
-			return err
-		}
-	}
-}
-
-// awaitPulse is like follow, but also returns errPulsed when the pulse has changed.
-func (e *Elector) awaitPulse(ctx context.Context, leader *storage.Item) error {
 	leaderChanged := e.change(storage.LeaderPath, leader.Revision)
 	pulse, err := e.o.KV.Get(ctx, storage.PulsePath)
 	if err != nil {
@@ -60,28 +46,48 @@ func (e *Elector) awaitPulse(ctx context.Context, leader *storage.Item) error {
 	if err != nil {
 		return err
 	}
-	if pulse.Revision != e.seen.revision {
-		e.seen = sighting{pulse.Revision, e.o.Env.Now()}
-	}
-	// INVARIANT: the leader counts its lease from before it wrote the pulse, and this member from
-	// after it read the pulse. A later pulse fails the condition.
-	over := e.seen.at.Add(time.Duration(millis) * time.Millisecond)
-	if left := over.Sub(e.o.Env.Now()); left > 0 {
-		silence := func(ctx context.Context) error { return e.o.Env.Sleep(ctx, left) }
-		pulsed := func(ctx context.Context) error {
-			return cmp.Or(e.o.KV.AwaitChange(ctx, storage.PulsePath, pulse.Revision), errPulsed)
+
+	// The pulses of a term all have the same value, so the later ones need not be read.
+	for revision := pulse.Revision; revision != 0; {
+		if revision != e.seen.revision {
+			e.seen = sighting{revision, e.o.Env.Now()}
 		}
-		if err := e.first(ctx, leaderChanged, pulsed, silence); err != nil || e.o.Env.Now().Before(over) {
+		// INVARIANT: the leader counts its lease from before it wrote the pulse, and this member from
+		// after it saw the pulse. A later pulse fails the condition.
+		over := e.seen.at.Add(time.Duration(millis) * time.Millisecond)
+		left := over.Sub(e.o.Env.Now())
+		if left <= 0 {
+			e.observe(nil)
+			return e.dropKey(ctx, leader.Revision, storage.Cond{Key: storage.PulsePath, Revision: revision})
+		}
+
+		last, next := revision, make(chan int64, 1)
+		pulsed := func(ctx context.Context) error {
+			now, err := e.o.KV.AwaitChange(ctx, storage.PulsePath, last)
+			if err == nil {
+				next <- now
+			}
 			return err
 		}
+		silence := func(ctx context.Context) error { return e.o.Env.Sleep(ctx, left) }
+		switch err := e.first(ctx, leaderChanged, pulsed, silence); {
+		case err != nil:
+			return err
+		case len(next) > 0:
+			revision = <-next
+		case e.o.Env.Now().Before(over):
+			return nil // the leader key has changed
+		}
 	}
-	e.observe(nil)
-	return e.dropKey(ctx, leader.Revision, storage.Cond{Key: storage.PulsePath, Revision: pulse.Revision})
+	return nil
 }
 
 // change returns a function that waits until a key is not at the revision.
 func (e *Elector) change(key string, revision int64) func(context.Context) error {
-	return func(ctx context.Context) error { return e.o.KV.AwaitChange(ctx, key, revision) }
+	return func(ctx context.Context) error {
+		_, err := e.o.KV.AwaitChange(ctx, key, revision)
+		return err
+	}
 }
 
 // first runs all waits, and returns the result of the one that ends first.

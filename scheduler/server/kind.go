@@ -61,7 +61,7 @@ func (s *Server) awaitFinal(key string, note func(*storage.Item) (final bool, er
 				return err
 			}
 		}
-		if err := s.member.KV().AwaitChange(s.ctx, key, revision); err != nil {
+		if _, err := s.member.KV().AwaitChange(s.ctx, key, revision); err != nil {
 			return err
 		}
 	}

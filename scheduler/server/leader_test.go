@@ -147,9 +147,9 @@ func TestHighestPriorityLeads(t *testing.T) {
 // deaf never reports a change, like the database of a leader that was paused.
 type deaf struct{ storage.KV }
 
-func (deaf) AwaitChange(ctx context.Context, _ string, _ int64) error {
+func (deaf) AwaitChange(ctx context.Context, _ string, _ int64) (int64, error) {
 	<-ctx.Done()
-	return ctx.Err()
+	return 0, ctx.Err()
 }
 
 func TestDeposedLeaderWritesNothing(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
@@ -200,20 +201,36 @@ func changeWakes(t *testing.T, kv storage.KV) {
 	revision := commit(t, kv, storage.Put("await/a", nil))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, kv.AwaitChange(ctx, "await/a", revision-1), "it is not there already")
-	require.NoError(t, kv.AwaitChange(ctx, "await/none", revision))
-	changed := make(chan error, 1)
-	go func() { changed <- kv.AwaitChange(ctx, "await/a", revision) }()
+	await := func(key string, revision int64) <-chan int64 {
+		changed := make(chan int64, 1)
+		go func() {
+			now, err := kv.AwaitChange(ctx, key, revision)
+			assert.NoError(t, err)
+			changed <- now
+		}()
+		return changed
+	}
+	require.Equal(t, revision, <-await("await/a", revision-1), "it is not there already")
+	require.Zero(t, <-await("await/none", revision))
+
+	changed := await("await/a", revision)
 	commit(t, kv, storage.Put("await/b", nil))
+	revision = commit(t, kv, storage.Put("await/a", nil))
+	require.Equal(t, revision, <-changed)
+
+	changed = await("await/a", revision)
 	commit(t, kv, storage.Delete("await/a"))
-	require.NoError(t, <-changed)
+	require.Zero(t, <-changed)
 }
 
 func contextEnds(t *testing.T, kv storage.KV) {
 	revision := commit(t, kv, storage.Put("ctx/a", nil))
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- kv.AwaitChange(ctx, "ctx/a", revision) }()
+	go func() {
+		_, err := kv.AwaitChange(ctx, "ctx/a", revision)
+		ended <- err
+	}()
 	cancel()
 	require.Error(t, <-ended)
 	_, err := kv.Get(ctx, "ctx/a")

@@ -104,30 +104,34 @@ func operation(op Op) clientv3.Op {
 
 // AwaitChange implements KV. It reads only the member's own copy, which is at least as new as any
 // revision that the member has returned. A linearizable read would cost a round among the members.
-func (e *Etcd) AwaitChange(ctx context.Context, key string, revision int64) error {
+func (e *Etcd) AwaitChange(ctx context.Context, key string, revision int64) (int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the watch
 	for {
 		resp, err := e.client.Get(ctx, key, clientv3.WithKeysOnly(), clientv3.WithSerializable())
 		if err != nil {
-			return errors.Wrapf(err, "etcd: get %s", key)
+			return 0, errors.Wrapf(err, "etcd: get %s", key)
 		}
 		var now int64
 		if len(resp.Kvs) > 0 {
 			now = resp.Kvs[0].ModRevision
 		}
 		if now != revision {
-			return nil
+			return now, nil
 		}
 		// Any event after the read is a change. If the watch breaks (compaction, a lost
 		// member), read again.
 		for w := range e.client.Watch(ctx, key, clientv3.WithRev(resp.Header.Revision+1)) {
-			if len(w.Events) > 0 {
-				return nil
+			if len(w.Events) == 0 {
+				continue
 			}
+			if last := w.Events[len(w.Events)-1]; last.Type == clientv3.EventTypePut {
+				return last.Kv.ModRevision, nil
+			}
+			return 0, nil
 		}
 		if err := ctx.Err(); err != nil {
-			return err
+			return 0, err
 		}
 	}
 }

@@ -72,8 +72,9 @@ type KV interface {
 	// Grant makes a lease that ends by itself ttl after its last renewal.
 	Grant(ctx context.Context, ttl time.Duration) (Lease, error)
 
-	// AwaitChange returns once the key is not at that revision any more.
-	AwaitChange(ctx context.Context, key string, revision int64) error
+	// AwaitChange returns once the key is not at that revision any more. The result is another revision
+	// that the key has had since, or 0 for its absence.
+	AwaitChange(ctx context.Context, key string, revision int64) (int64, error)
 }
 
 // Lease keeps the keys that were put under it.

@@ -117,18 +117,18 @@ func (m *Memory) apply(op Op) {
 }
 
 // AwaitChange implements KV.
-func (m *Memory) AwaitChange(ctx context.Context, key string, revision int64) error {
+func (m *Memory) AwaitChange(ctx context.Context, key string, revision int64) (int64, error) {
 	for {
 		m.mu.Lock()
-		same, changed := m.holds(Cond{Key: key, Revision: revision}), m.changed
+		now, changed := m.revisionOf(key), m.changed
 		m.mu.Unlock()
-		if !same {
-			return nil
+		if now != revision {
+			return now, nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return ctx.Err()
+			return 0, ctx.Err()
 		}
 	}
 }
@@ -178,9 +178,12 @@ func (m *Memory) ExpireAll() {
 }
 
 // holds REQUIRES m.mu.
-func (m *Memory) holds(c Cond) bool {
-	it, _ := m.items.Get(memoryItem{Item: Item{Key: c.Key}})
-	return it.Revision == c.Revision
+func (m *Memory) holds(c Cond) bool { return m.revisionOf(c.Key) == c.Revision }
+
+// revisionOf REQUIRES m.mu.
+func (m *Memory) revisionOf(key string) int64 {
+	it, _ := m.items.Get(memoryItem{Item: Item{Key: key}})
+	return it.Revision
 }
 
 // notify REQUIRES m.mu.

@@ -37,7 +37,7 @@ var Scheduler = []Mutant{
 	{"P6-claims-over", "a slow claim overwrites another member's key", "scheduler/election/elector.go",
 		"If:   []storage.Cond{{Key: storage.LeaderPath}},", ""},
 	{"P6-late-deposition", "a follower deposes a leader that has written a pulse meanwhile", "scheduler/election/pulse.go",
-		", storage.Cond{Key: storage.PulsePath, Revision: pulse.Revision})", ")"},
+		", storage.Cond{Key: storage.PulsePath, Revision: revision})", ")"},
 	{"P7-from-the-answer", "a lease counts from the answer to its renewal", "scheduler/election/elector.go",
 		"\t\t\t\tterm.extend(sent)\n", "\t\t\t\tterm.extend(sent.Add(e.o.Env.Now().Sub(sent)))\n"},
 	{"P7-no-margin", "a leader uses its whole lease, although clocks drift", "scheduler/election/leadership.go",

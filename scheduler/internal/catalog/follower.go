@@ -39,7 +39,7 @@ func (f *Follower) Run(ctx context.Context, kv storage.KV) {
 			f.index.Store(duringAdoption(ctx, kv, r))
 		} else if err == nil {
 			f.index.Store(r.index)
-			_ = kv.AwaitChange(ctx, headPath, r.version) // the next read shows whether it has changed
+			_, _ = kv.AwaitChange(ctx, headPath, r.version) // the next read shows whether it has changed
 		}
 		_ = env.Real().Sleep(ctx, followPause)
 	}

@@ -26,7 +26,7 @@ type database struct {
 // watch waits for a key to leave a revision.
 type watch struct {
 	storage.Cond
-	respond func(struct{}, error)
+	respond func(revision int64, _ error)
 }
 
 // always is the context of calls to storage.Memory, which do not wait.
@@ -86,7 +86,7 @@ func (d *database) changed() {
 		if d.holds(w.Cond) {
 			return false
 		}
-		w.respond(struct{}{}, nil)
+		w.respond(d.memory.AwaitChange(always, w.Key, w.Revision)) // returns at once
 		return true
 	})
 	d.checkTerms()
@@ -196,12 +196,11 @@ func (c connection) Commit(ctx context.Context, txn storage.Txn) (int64, error) 
 	return ask(ctx, c.process, func(d *database, respond func(int64, error)) { respond(d.commit(c.term, txn)) })
 }
 
-func (c connection) AwaitChange(ctx context.Context, key string, revision int64) error {
-	_, err := ask(ctx, c.process, func(d *database, respond func(struct{}, error)) {
+func (c connection) AwaitChange(ctx context.Context, key string, revision int64) (int64, error) {
+	return ask(ctx, c.process, func(d *database, respond func(int64, error)) {
 		d.watches = append(d.watches, &watch{storage.Cond{Key: key, Revision: revision}, respond})
 		d.changed()
 	})
-	return err
 }
 
 func (c connection) Grant(ctx context.Context, ttl time.Duration) (storage.Lease, error) {
