@@ -12,12 +12,12 @@ import (
 // Dial returns a gRPC connection to a member at addr, host:port. It connects with the
 // first call.
 func Dial(addr string, options ...grpc.DialOption) (*grpc.ClientConn, error) {
-	defaults := []grpc.DialOption{grpc.WithNoProxy(), grpc.WithContextDialer(dialGRPC)}
+	defaults := []grpc.DialOption{grpc.WithNoProxy(), grpc.WithContextDialer(DialTCP)}
 	return grpc.NewClient("passthrough:///"+addr, append(defaults, options...)...)
 }
 
-// dialGRPC keeps the system's times for TCP keepalive, as gRPC's own dialer does.
-func dialGRPC(ctx context.Context, addr string) (net.Conn, error) {
+// DialTCP connects to a member. It keeps the system's times for TCP keepalive, as gRPC's own dialer does.
+func DialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	d := net.Dialer{
 		Resolver:        Resolver(),
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: -1, Interval: -1, Count: -1},

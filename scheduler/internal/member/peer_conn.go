@@ -41,9 +41,11 @@ func (l timedListener) Accept() (net.Conn, error) {
 
 // dialTimed returns the dial function for Raft's streams.
 func dialTimed(timeout time.Duration) func(ctx context.Context, protocol, addr string) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: timeout}
-	return func(ctx context.Context, protocol, addr string) (net.Conn, error) {
-		c, err := dialer.DialContext(ctx, protocol, addr)
+	return func(ctx context.Context, _, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+
+		c, err := network.DialTCP(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
