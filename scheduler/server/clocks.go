@@ -27,6 +27,10 @@ const (
 	// reports none until it knows the new leader, and is asked again after firstDatesPause.
 	firstDatesTimeout = 500 * time.Millisecond
 	firstDatesPause   = 5 * time.Millisecond
+
+	// The first leader of a cluster waits longer, because it has no earlier term to continue from, and
+	// timestamps never go back.
+	newClusterTimeout = 3 * time.Second
 )
 
 // hostClocks collects the dates of the hosts during one term, and publishes the time that package
@@ -57,9 +61,10 @@ func (s *Server) openClocks(ctx context.Context, t *term, bound time.Time) *host
 	// This member may have had a wrong date all along, so the time continues from the last term.
 	c.agreement = clustertime.NewAgreement(lastTermEnd(bound, c.own.Now(), s.window()), c.readOwn())
 	c.update(func(own clustertime.Reading) { c.agreement.Decide(c.otherHosts(), own) })
-	c.awaitMajority(ctx)
+	isNew := bound.UnixMilli() == 0
+	c.awaitMajority(ctx, isNew)
 
-	if bound.UnixMilli() == 0 && !c.hasBasis(clustertime.Disputed) { // a new cluster has no other time
+	if isNew && !c.hasBasis(clustertime.Disputed) { // a new cluster has no other time
 		c.update(func(clustertime.Reading) { c.agreement.Forget() })
 	}
 	return c
@@ -78,13 +83,22 @@ func lastTermEnd(bound, date time.Time, window time.Duration) time.Time {
 
 // awaitMajority asks the other schedulers until most hosts agree. A member that is down delays that
 // only if the others disagree. With too few hosts the others could be no majority, so it asks nobody.
-func (c *hostClocks) awaitMajority(ctx context.Context) {
+func (c *hostClocks) awaitMajority(ctx context.Context, newCluster bool) {
+	timeout := firstDatesTimeout
+	if newCluster {
+		timeout = newClusterTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	// The founders publish their client URLs only after the first election.
+	unpublished := func(x member.Info) bool { return !x.Learner && len(x.ClientURLs) == 0 }
+	for newCluster && slices.ContainsFunc(c.members(), unpublished) && ctx.Err() == nil {
+		_ = env.Real().Sleep(ctx, firstDatesPause)
+	}
 	if len(c.schedulerHosts()) < enoughHosts {
 		return
 	}
-
-	ctx, cancel := context.WithTimeout(ctx, firstDatesTimeout)
-	defer cancel()
 
 	var calls sync.WaitGroup
 	for _, url := range c.memberURLs() {
