@@ -3,6 +3,7 @@ package etcdapi_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ type watchRecorder struct {
 	stream    pb.Watch_WatchClient
 	close     context.CancelFunc
 	responses chan *pb.WatchResponse
+	ended     error // set before responses is closed
 
 	log       map[int64][]string
 	events    int
@@ -30,7 +32,9 @@ type watchRecorder struct {
 
 func (d *deployment) recordWatches(conn *grpc.ClientConn) *watchRecorder {
 	ctx, cancel := context.WithCancel(d.ctx)
-	stream, err := pb.NewWatchClient(conn).Watch(ctx)
+
+	// As etcd's client does. One response to a watch of old revisions can have many large values.
+	stream, err := pb.NewWatchClient(conn).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	require.NoError(d.t, err)
 
 	w := &watchRecorder{
@@ -39,15 +43,19 @@ func (d *deployment) recordWatches(conn *grpc.ClientConn) *watchRecorder {
 	}
 	go func() {
 		defer close(w.responses)
-		for r, err := stream.Recv(); err == nil; r, err = stream.Recv() {
+		r, err := stream.Recv()
+		for ; err == nil; r, err = stream.Recv() {
 			w.responses <- r
 		}
+		w.ended = err
 	}()
 	return w
 }
 
 func (w *watchRecorder) record(r *pb.WatchResponse) *pb.WatchResponse {
-	require.NotNil(w.t, r, "the stream has ended")
+	if r == nil {
+		w.t.Fatalf("the stream has ended: %v", w.ended)
+	}
 	id := r.WatchId
 	if r.Created || r.Canceled {
 		w.log[id] = append(w.log[id], fmt.Sprint(normalized(r)))
@@ -82,9 +90,12 @@ func (w *watchRecorder) record(r *pb.WatchResponse) *pb.WatchResponse {
 	return r
 }
 
+// send leaves a failure to record, because only Recv returns its cause.
+func (w *watchRecorder) send(r *pb.WatchRequest) { _ = w.stream.Send(r) }
+
 func (w *watchRecorder) create(r *pb.WatchCreateRequest) {
 	request := &pb.WatchRequest_CreateRequest{CreateRequest: r}
-	require.NoError(w.t, w.stream.Send(&pb.WatchRequest{RequestUnion: request}))
+	w.send(&pb.WatchRequest{RequestUnion: request})
 	for !w.record(<-w.responses).Created {
 	}
 }
@@ -92,7 +103,7 @@ func (w *watchRecorder) create(r *pb.WatchCreateRequest) {
 // cancel follows its request, which may get no response, with one that does.
 func (w *watchRecorder) cancel(id int64) {
 	r := &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: id}}
-	require.NoError(w.t, w.stream.Send(&pb.WatchRequest{RequestUnion: r}))
+	w.send(&pb.WatchRequest{RequestUnion: r})
 	w.create(&pb.WatchCreateRequest{StartRevision: -1})
 }
 
@@ -103,7 +114,7 @@ func (w *watchRecorder) settle(revision int64) {
 	for done, again := false, time.After(0); !done; {
 		select {
 		case <-again:
-			require.NoError(w.t, w.stream.Send(&pb.WatchRequest{RequestUnion: request}))
+			w.send(&pb.WatchRequest{RequestUnion: request})
 			again = time.After(20 * time.Millisecond)
 			for len(w.compacted) > 0 {
 				w.cancel(w.compacted[0])
