@@ -13,6 +13,8 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
+const bankName = "the bank"
+
 // The bank is the program in tests/compat/cgv208/bank.
 type bank struct {
 	*site
@@ -27,7 +29,7 @@ type bank struct {
 func newBank(s *site, p *pulses) *bank {
 	b := &bank{site: s}
 	for i := range b.tellers {
-		b.tellers[i] = p.add("the bank", fmt.Sprint("teller ", i))
+		b.tellers[i] = p.add(bankName, fmt.Sprint("teller ", i))
 	}
 	return b
 }

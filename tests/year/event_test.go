@@ -22,6 +22,10 @@ const (
 // seconds of timestamps that it has reserved, so its upgraded successor waits for them.
 const upgradeLimit = plannedLimit + 3*time.Second
 
+// clientGoBackoff is added to upgradeLimit for the bank. After three seconds without a timestamp,
+// client-go sleeps for up to this long before its next attempt.
+const clientGoBackoff = 3 * time.Second
+
 // kubernetesLimit replaces lossLimit if a host falls silent. The API server keeps its watches and
 // every third request on that host for 10 seconds, and has no flag for that time. The request in
 // progress then fails, and a watch resumes.
@@ -71,6 +75,9 @@ func (y *year) judged(e event, happen func()) {
 		limit := e.limit
 		if e.silent && app == kubernetesName {
 			limit = kubernetesLimit
+		}
+		if e.name == upgradeName && app == bankName {
+			limit += clientGoBackoff
 		}
 		if pause > limit && usesFlotilla(app) {
 			y.t.Errorf("%s: %s has paused for %.1f s, and may for %v", e.name, app, pause.Seconds(), limit)

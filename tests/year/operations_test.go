@@ -11,8 +11,10 @@ import (
 
 // The planned operations, each as its page of the manual describes it.
 
+const upgradeName = "upgrade"
+
 func (y *year) upgrade() {
-	y.during(event{name: "upgrade", limit: upgradeLimit, findings: hostDown}, func() {
+	y.during(event{name: upgradeName, limit: upgradeLimit, findings: hostDown}, func() {
 		y.run("yes '' | dpkg --install new.deb")
 		for _, host := range y.hosts {
 			y.install("new.deb", host)
