@@ -82,7 +82,8 @@ func lastTermEnd(bound, date time.Time, window time.Duration) time.Time {
 }
 
 // awaitMajority asks the other schedulers until most hosts agree. A member that is down delays that
-// only if the others disagree. With too few hosts the others could be no majority, so it asks nobody.
+// only if the others disagree, or in a new cluster. With too few hosts the others could be no majority,
+// so it asks nobody.
 func (c *hostClocks) awaitMajority(ctx context.Context, newCluster bool) {
 	timeout := firstDatesTimeout
 	if newCluster {
