@@ -248,3 +248,19 @@ func oldGets(someKey func() string) oneRun {
 func unchangedKey() string { return string(key(0)) }
 
 func changedKey() string { return objectKey(versionedPrefix, rand.N(updatedObjects)) }
+
+// updateObject carries out a put whose key must have a revision, and then sets the new revision.
+func updateObject(ctx context.Context, c *clientv3.Client, put clientv3.Op, revision *int64) error {
+	name := string(put.KeyBytes())
+	unchanged := clientv3.Compare(clientv3.ModRevision(name), "=", *revision)
+	response, err := c.Txn(ctx).If(unchanged).Then(put).Else(clientv3.OpGet(name)).Commit()
+	if err != nil {
+		return err
+	}
+	if !response.Succeeded {
+		return fmt.Errorf("%s does not have the revision of its last update", name)
+	}
+
+	*revision = response.Header.Revision
+	return nil
+}

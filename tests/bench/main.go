@@ -59,6 +59,7 @@ var subcommands = map[string]func(ctx context.Context, args []string) error{
 	"scale":       scale,
 	"etcd":        etcdRates,
 	"etcd-large":  compareAtSize,
+	"etcd-nodes":  findLargestCluster,
 	"etcd-steady": etcdSteady,
 	"plots":       drawPlots,
 	"neighbour":   runNeighbour,

@@ -56,8 +56,7 @@ func compareAtSize(ctx context.Context, args []string) (err error) {
 		return err
 	}
 
-	// Builds often set GOGC, which would change the memory and the CPU of every server.
-	if err := errors.Join(os.Unsetenv("GOGC"), os.Unsetenv("GOMEMLIMIT")); err != nil {
+	if err := useDefaultCollectors(); err != nil {
 		return err
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -48,7 +49,6 @@ func startProductionAtSize(ctx context.Context, name string, o process.Productio
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 
-	o.SeparateRoles = true // the report has the memory of each role
 	p, err := process.StartProduction(ctx, o)
 	if err != nil {
 		return nil, err
@@ -56,7 +56,9 @@ func startProductionAtSize(ctx context.Context, name string, o process.Productio
 
 	c := &sizeCluster{name: name, dir: o.Dir, supervisor: newSupervisor(), binary: o.Binary, production: p}
 	for _, r := range p.Roles() {
-		c.supervisor.adopt(r.Process)
+		if !runsStore(p.Cluster, r) || slices.Contains(p.Stores, r) {
+			c.supervisor.adopt(r.Process)
+		}
 	}
 	for _, host := range p.Hosts {
 		c.dataDirs = append(c.dataDirs, p.Path(host, "data", "store"))

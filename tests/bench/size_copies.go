@@ -196,7 +196,7 @@ func (c *sizeCluster) saveSnapshot(ctx context.Context, to *savedCopy) (values, 
 
 	result := append(used.perCall(1), namedValue{"size, MiB", float64(size) / mebibyte})
 	if c.production != nil {
-		result = append(result, namedValue{"peak memory of a gateway, MiB", used.peaks["gateway"] / mebibyte})
+		result = append(result, namedValue{"peak memory of a server, MiB", used.peaks["server"] / mebibyte})
 	}
 	return result, nil
 }

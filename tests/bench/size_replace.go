@@ -9,18 +9,28 @@ import (
 	"slices"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/flotillakv/flotilla/tests/bench/internal/kubeload"
 	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-var hostRoles = []string{"scheduler", "store", "gateway"}
+// replacementNodes is the size of the Kubernetes cluster whose load runs beside a replacement.
+const replacementNodes = 1000
 
-// replaceHost loses the third host beside updates, and replaces it as the manual says. The time
-// counts from the loss until the cluster would survive another.
+// replaceHost loses the third host beside updates and the load of Kubernetes, and replaces it as the
+// manual says. The time counts from the loss until the cluster would survive another.
 func (c *sizeCluster) replaceHost(ctx context.Context) (values, error) {
 	const lost = 2
 	old := c.production.Hosts[lost]
 	next := old + "0"
+
+	k, err := c.startKubernetes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer k.Close()
 
 	var used cost
 	latencies, err := c.besideUpdates(ctx, func() (err error) {
@@ -38,7 +48,8 @@ func (c *sizeCluster) replaceHost(ctx context.Context) (values, error) {
 		})
 		return err
 	})
-	if err != nil {
+	replayed, stopped := k.Stop()
+	if err := errors.Join(err, stopped); err != nil {
 		return nil, err
 	}
 
@@ -51,18 +62,37 @@ func (c *sizeCluster) replaceHost(ctx context.Context) (values, error) {
 		{"on the new store, MiB", float64(allocated(c.dataDirs[lost])) / mebibyte},
 		{"p99 of the updates beside it, ms", inMillis(measure.Percentile(latencies, 99))},
 		{"slowest update, ms", inMillis(slices.Max(latencies))},
-		{"failed requests", float64(used.retries)},
-	}...), errors.Join(c.checkPlannedDisk(), c.checkAll(ctx))
+		{"p99 of Kubernetes's writes, ms", inMillis(replayed.Writes.P99)},
+		{"its slowest write, ms", inMillis(replayed.Writes.Most)},
+		{"failed requests", float64(used.retries + replayed.Repeated)},
+	}...), errors.Join(c.checkPlannedDisk(), c.checkAll(ctx), k.Check(ctx))
+}
+
+// startKubernetes starts a load whose API servers use all endpoints, and repeat their failed requests.
+func (c *sizeCluster) startKubernetes(ctx context.Context) (*kubeload.Cluster, error) {
+	k, err := kubeload.New(kubeload.Options{
+		Nodes: replacementNodes, Pods: replacementNodes * kubeload.PodsPerNode, Patience: recoveryLimit,
+		Dial: func(int) (*clientv3.Client, error) {
+			dialed, err := c.dialEtcd(c.endpoints...)
+			return dialed.Client, err
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err = k.Fill(ctx); err == nil {
+		err = k.Start(ctx)
+	}
+	if err != nil {
+		k.Close()
+		return nil, err
+	}
+	return k, nil
 }
 
 // loseHost kills the servers of a host, and deletes their data.
 func (c *sizeCluster) loseHost(index int) error {
-	var names []string
-	for _, role := range hostRoles {
-		names = append(names, fmt.Sprint(role, "-", index+1))
-	}
-
-	if err := c.supervisor.remove(names...); err != nil {
+	if err := c.supervisor.remove(c.production.Stores[index].Process.Name); err != nil {
 		return err
 	}
 	return os.RemoveAll(c.production.Path(c.production.Hosts[index], "data"))
@@ -74,12 +104,8 @@ func (c *sizeCluster) addHost(ctx context.Context, host, replaced string) error 
 		return err
 	}
 
-	for _, role := range hostRoles {
-		if _, err := c.supervisor.start(c.command(role+"-4", role, "--config", p.Path(host, role+".toml"))); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err := c.supervisor.start(c.command("server-4", "server", "--config", p.Path(host, "server.toml")))
+	return err
 }
 
 func (c *sizeCluster) awaitRedundancy(ctx context.Context) error {
