@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/bulk"
 )
@@ -33,6 +34,8 @@ type piece struct {
 	LongestKey  int
 	Compared    bool `json:",omitempty"` // its run had CreateOptions.Compare
 	Deadlines   bool `json:",omitempty"` // one of its rows has one
+
+	CompressedEtcd bool `json:",omitempty"`
 }
 
 // copier copies the spans of one run.
@@ -206,6 +209,7 @@ func (w *pieceWriter) add(row bulk.Row) error {
 	}
 	w.piece.Last, w.piece.LongestKey = row.Key, max(w.piece.LongestKey, len(row.Key))
 	w.piece.Deadlines = w.piece.Deadlines || row.Deadline != 0
+	w.piece.CompressedEtcd = w.piece.CompressedEtcd || etcdrow.MarksCompression(row.Key, row.Value)
 	w.sum.Add(row)
 	_, err := w.sealer.Write(w.sum.Encoded)
 	return err

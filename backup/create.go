@@ -491,7 +491,7 @@ func (c *creation) describe(omitted area.Changes) (*manifest, *index) {
 		}
 		m.Rows, m.Keys, m.Bytes = append(m.Rows, p.File), m.Keys+p.Keys, m.Bytes+p.Bytes
 		x.Parts, last = append(x.Parts, part{from, p.LongestKey, p.Summary}), p.Last
-		m.Deadlines = m.Deadlines || p.Deadlines
+		m.Deadlines, m.CompressedEtcd = m.Deadlines || p.Deadlines, m.CompressedEtcd || p.CompressedEtcd
 	}
 	return m, x
 }

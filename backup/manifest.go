@@ -103,8 +103,8 @@ const manifestHead = "flotilla backup %d %s\n"
 
 // format returns the earliest format that can hold the backup.
 func (m *manifest) format() int {
-	if m.Features.Any() {
-		return 4
+	if format := m.Features.Format(); format > 1 {
+		return format
 	}
 	if m.Chain { // an earlier release would restore it without its layers
 		return 3

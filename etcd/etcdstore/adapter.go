@@ -5,6 +5,8 @@ import (
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	etcdlease "go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
 
 // etcdKV and etcdLessor present an evaluation to etcd's package txn. The embedded interfaces are nil,
@@ -53,23 +55,31 @@ func (e *evaluation) Put(key, value []byte, lease etcdlease.LeaseID) (revision i
 	if len(key) > MaxKey {
 		check(errLongKey)
 	}
-	if len(value) > MaxValue {
+	revision = e.began + 1
+	kv := storedKey{KeyValue: &mvccpb.KeyValue{Value: value, CreateRevision: revision, ModRevision: revision, Version: 1, Lease: int64(lease)}}
+	length := len(value)
+	if e.batch.version >= etcdrow.CompressedVersion {
+		if block := e.blocks.of(value); block != nil {
+			kv.Value, kv.compressed, length = block, true, etcdrow.PlainLength(block)
+		}
+	} else if e.blocks != nil { // the keyspace was replaced since the request has seen its version
+		check(errDeclined)
+	}
+	if length > MaxValue {
 		check(errLargeValue)
 	}
 
-	revision = e.began + 1
-	kv := mvccpb.KeyValue{Value: value, CreateRevision: revision, ModRevision: revision, Version: 1, Lease: int64(lease)}
 	row := keyRow(key)
 	previous := e.get(row)
 
 	var lastLease int64
 	if previous != nil {
-		last, err := decodeKeyValue(row, previous)
+		last, err := parseKey(row, previous)
 		check(err)
 		kv.CreateRevision, kv.Version, lastLease = last.CreateRevision, last.Version+1, last.Lease
 	}
 
-	e.set(row, encodeKeyValue(&kv), previous)
+	e.set(row, kv.encode(), previous)
 	e.rebind(key, lastLease, kv.Lease)
 	return revision
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -24,9 +23,9 @@ type batch struct {
 	replaced []*change
 }
 
-func newBatch(last *state, start client.Timestamp) *batch {
+func newBatch(last *state, start client.Timestamp, version byte) *batch {
 	b := &batch{state: last.clone(), entry: last.nextEntry(start), last: last}
-	b.entry.previous = last.lastEntry.start
+	b.entry.previous, b.entry.version, b.version = last.lastEntry.start, version, version
 	b.position, b.pending = b.entry.to, append(slices.Clip(last.pending), b.entry)
 	return b
 }
@@ -45,13 +44,10 @@ func (b *batch) after(current *state) *state {
 }
 
 // nextEntry returns an entry without changes that follows the state.
-//
-// The entry has the newest version, which upgrades the keyspace. A gateway of 0.6.0 may still be the
-// sequencer then. It reads that version, and gives it to its own entries from there on.
 func (st *state) nextEntry(start client.Timestamp) *entry {
 	return &entry{
 		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted,
-		version: etcdrow.NewestVersion, history: st.base.history.id, start: start, own: true, arrived: time.Now(),
+		version: st.nextVersion(), history: st.base.history.id, start: start, own: true, arrived: time.Now(),
 	}
 }
 

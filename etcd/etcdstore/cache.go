@@ -52,7 +52,7 @@ func (c *rowCache) add(base checkpoint, row, value []byte) {
 	defer c.mu.Unlock()
 
 	if base.folded.index == c.latest {
-		c.put(string(row), value)
+		c.put(string(row), bytes.Clone(value)) // it may be a part of a much larger response
 	}
 }
 
@@ -67,8 +67,12 @@ func (c *rowCache) advance(base checkpoint, folded []*entry) {
 		for _, change := range e.changes {
 			row := string(change.row)
 			wanted := c.remove(row) || row[0] == etcdrow.Key && c.size+cachedSize(row, change.value) <= c.limit
-			if wanted && change.value != nil {
+			switch {
+			case !wanted || change.value == nil:
+			case e.own:
 				c.put(row, change.value)
+			default: // the values of a decoded entry share their memory
+				c.put(row, bytes.Clone(change.value))
 			}
 		}
 	}
@@ -86,8 +90,7 @@ func (c *rowCache) put(row string, value []byte) {
 		c.shrinkTo(c.limit - size)
 	}
 
-	// The value may be part of a much larger response or entry.
-	c.rows[row] = cachedRow{value: bytes.Clone(value), since: c.latest}
+	c.rows[row] = cachedRow{value: value, since: c.latest}
 	c.size += size
 }
 

@@ -53,7 +53,7 @@ func (w *writer) write(ctx context.Context, st *state, writes []*write) (rest []
 	w.mustCommit = false
 
 	stopClaiming := w.turn.keep(ctx, w.kv)
-	b := newBatch(st, next.StartTS())
+	b := newBatch(st, next.StartTS(), w.nextVersion(st))
 	taken, evaluated := b.take(writes), time.Now()
 	w.expiry.noteWait(evaluated.Sub(b.entry.arrived))
 	if !b.hasChanges() {

@@ -72,7 +72,7 @@ func (e *evaluation) deleteKeys(from, to []byte) (deleted int64) {
 }
 
 func (e *evaluation) deleteKey(row, value []byte) {
-	kv, err := decodeKeyValue(row, value)
+	kv, err := parseKey(row, value)
 	check(err)
 
 	e.set(row, nil, value)
@@ -83,9 +83,9 @@ func (e *evaluation) deleteKey(row, value []byte) {
 func (e *evaluation) deleteWithoutValue(row, head []byte) {
 	row = bytes.Clone(row) // it may share its memory with values
 
-	kv, err := decodeKeyValue(row, head)
+	kv, err := parseKey(row, head)
 	if err != nil { // after very high revisions and versions, the head lacks a part of the lease
-		kv, err = decodeKeyValue(row, e.get(row))
+		kv, err = parseKey(row, e.get(row))
 	}
 	check(err)
 

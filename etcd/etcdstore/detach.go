@@ -43,9 +43,9 @@ func detach(tx *client.Tx, row client.Pair) error {
 		return tx.Delete(row.Key)
 	}
 
-	if key, err := decodeKeyValue(row.Key, row.Value); err == nil && key.Lease != 0 {
+	if key, err := parseKey(row.Key, row.Value); err == nil && key.Lease != 0 {
 		key.Lease = 0
-		return tx.Put(row.Key, encodeKeyValue(key))
+		return tx.Put(row.Key, key.encode())
 	}
 	return nil
 }

@@ -2,11 +2,9 @@ package etcdstore
 
 import (
 	"encoding/binary"
+	"slices"
 	"sync"
 	"time"
-
-	"github.com/klauspost/compress/s2"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -40,6 +38,9 @@ func (c *change) size() int {
 	return rowOverhead + len(c.row) + len(c.value) + len(c.previous)
 }
 
+// plainSize is the size without compression, which the events of the change take.
+func (c *change) plainSize() int { return c.size() + savedBytes(c.value) + savedBytes(c.previous) }
+
 // entry is one element of the journal. It does not change after its commit.
 type entry struct {
 	from, to  position
@@ -57,7 +58,7 @@ type entry struct {
 	arrived  time.Time
 	decoded  struct {
 		sync.Once
-		events []*mvccpb.Event
+		events []storedEvent
 		err    error
 	}
 }
@@ -69,9 +70,16 @@ func sizeOf(entries []*entry) (size int) {
 	return size
 }
 
-// encode returns all stored fields but from, which is in the key.
+var entryBodies = sync.Pool{New: func() any { return new([]byte) }}
+
+// encode returns all stored fields but from, which is in the key. A previous value follows the new one,
+// so compression leaves little more of it than the difference.
 func (e *entry) encode() []byte {
-	body := make([]byte, 0, e.size)
+	buffer := entryBodies.Get().(*[]byte)
+	defer entryBodies.Put(buffer)
+	*buffer = slices.Grow((*buffer)[:0], e.size)
+
+	body := *buffer
 	for _, c := range e.changes {
 		body = binary.AppendUvarint(body, uint64(c.revision))
 		for _, field := range [][]byte{c.row, c.value, c.previous} {
@@ -79,9 +87,8 @@ func (e *entry) encode() []byte {
 		}
 	}
 
-	//lint:ignore SA1019 S2 is part of the stored format
-	value := rowValue(s2.Encode(nil, body), e.to.revision, int64(e.history), int64(e.start), e.compacted)
-	return withVersion(value, e.version)
+	head := rowValue(nil, e.to.revision, int64(e.history), int64(e.start), e.compacted)
+	return etcdrow.AppendCompressed(withVersion(head, e.version), body)
 }
 
 func decodeEntry(from position, encoded []byte) (*entry, error) {

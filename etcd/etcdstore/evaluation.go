@@ -62,6 +62,8 @@ type evaluation struct {
 	readLimit int                   // see withReadLimit
 
 	selections selections
+	blocks     blocks
+	compared   comparedKeys
 
 	// fetched has the values that some rows had in a committed state.
 	fetched struct {
@@ -317,7 +319,7 @@ func (e *evaluation) set(row, value, previous []byte) {
 	}
 	e.batch.add(c)
 
-	e.written += c.size()
+	e.written += c.plainSize()
 	if e.written > maxWriteBytes {
 		check(errTooManyChanges)
 	}

@@ -1,8 +1,8 @@
 package etcdstore
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"sort"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -61,52 +61,63 @@ func (p *eventPage) add(e *entry) (more bool, _ error) {
 
 	events := e.decoded.events
 	events = events[sort.Search(len(events), func(i int) bool { return events[i].Kv.ModRevision >= p.next }):]
-	for i, event := range events {
-		if p.size >= eventBytes && event.Kv.ModRevision >= p.next {
-			events = events[:i]
-			break
+	for i := 0; i < len(events) && (p.size < eventBytes || events[i].Kv.ModRevision < p.next); i++ {
+		event, err := events[i].plain()
+		if err != nil {
+			return false, err
 		}
-		p.next = event.Kv.ModRevision + 1
+		p.events, p.next = append(p.events, event), event.Kv.ModRevision+1
 		p.size += rowOverhead + len(event.Kv.Key) + len(event.Kv.Value) + len(event.PrevKv.GetValue())
 	}
 
-	if len(p.events) == 0 {
-		p.events = slices.Clip(events)
-	} else {
-		p.events = append(p.events, events...)
-	}
 	if p.size >= eventBytes {
 		return false, nil
 	}
-
 	p.next = max(p.next, e.to.revision+1) // the first revision of a history has no events
 	return true, nil
 }
 
-func decodeEvents(changes []*change) (events []*mvccpb.Event, err error) {
+// storedEvent is an event whose values may be compressed. An entry keeps its events in this form, so that
+// they take little memory beside the entry's own.
+type storedEvent struct {
+	*mvccpb.Event
+	compressed, previousCompressed bool
+}
+
+func (e storedEvent) plain() (*mvccpb.Event, error) {
+	if !e.compressed && !e.previousCompressed {
+		return e.Event, nil
+	}
+	kv, err := storedKey{e.Kv, e.compressed}.plain()
+	previous, previousErr := storedKey{e.PrevKv, e.previousCompressed}.plain()
+	return &mvccpb.Event{Type: e.Type, Kv: kv, PrevKv: previous}, cmp.Or(err, previousErr)
+}
+
+func decodeEvents(changes []*change) (events []storedEvent, err error) {
 	changedTwice := false
 	for _, c := range changes {
 		if c.revision == 0 {
 			continue
 		}
 
-		event := new(mvccpb.Event)
+		var key, previous storedKey
+		kind := mvccpb.Event_PUT
 		if c.value == nil {
-			event.Type, event.Kv = mvccpb.Event_DELETE, &mvccpb.KeyValue{Key: c.row[1:], ModRevision: c.revision}
-		} else if event.Kv, err = decodeKeyValue(c.row, c.value); err != nil {
+			kind, key.KeyValue = mvccpb.Event_DELETE, &mvccpb.KeyValue{Key: c.row[1:], ModRevision: c.revision}
+		} else if key, err = parseKey(c.row, c.value); err != nil {
 			return nil, err
 		}
-
 		if isOmitted(c.previous) {
-			event.PrevKv = OmittedPrevKv
+			previous.KeyValue = OmittedPrevKv
 		} else if c.previous != nil {
-			if event.PrevKv, err = decodeKeyValue(c.row, c.previous); err != nil {
+			if previous, err = parseKey(c.row, c.previous); err != nil {
 				return nil, err
 			}
 		}
 
-		changedTwice = changedTwice || event.PrevKv.GetModRevision() == c.revision
-		events = append(events, event)
+		changedTwice = changedTwice || previous.GetModRevision() == c.revision
+		event := &mvccpb.Event{Type: kind, Kv: key.KeyValue, PrevKv: previous.KeyValue}
+		events = append(events, storedEvent{event, key.compressed, previous.compressed})
 	}
 
 	if changedTwice {
@@ -116,14 +127,14 @@ func decodeEvents(changes []*change) (events []*mvccpb.Event, err error) {
 }
 
 // skipIntermediateValues gives all events of a key in one revision the value of the revision before.
-func skipIntermediateValues(events []*mvccpb.Event) {
-	firsts := make(map[string]*mvccpb.Event)
-	for _, event := range events {
+func skipIntermediateValues(events []storedEvent) {
+	firsts := make(map[string]storedEvent)
+	for i, event := range events {
 		switch first := firsts[string(event.Kv.Key)]; {
 		case first.GetKv().GetModRevision() != event.Kv.ModRevision:
 			firsts[string(event.Kv.Key)] = event
 		case event.PrevKv != nil:
-			event.PrevKv = first.PrevKv
+			events[i].PrevKv, events[i].previousCompressed = first.PrevKv, first.previousCompressed
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (s *Store) fold(ctx context.Context, tx *client.Tx, old checkpoint, entries
 
 	s.totals.folds.Add(1)
 	return checkpoint{
-		at: tx.CommitTS(), history: old.history, folded: last.to, compacted: last.compacted,
+		at: tx.CommitTS(), history: old.history, folded: last.to, version: last.version, compacted: last.compacted,
 		storedTerm: termAfter(old.storedTerm, entries...),
 	}, nil
 }

@@ -24,7 +24,7 @@ func sampleEntry() *entry {
 			{row: leaseRow(l.id), value: l.encode()},
 			{row: l.dueRow(), value: l.encode()},
 			{row: boundRow(l.id, []byte("key")), value: boundValue},
-			{row: keyRow([]byte("key")), value: encodeKeyValue(kv), previous: rowValue(nil, 2, 3, 3, 0), revision: 301},
+			{row: keyRow([]byte("key")), value: encodeKeyValue(kv, etcdrow.FirstVersion), previous: rowValue(nil, 2, 3, 3, 0), revision: 301},
 		},
 	}
 }

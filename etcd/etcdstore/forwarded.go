@@ -14,7 +14,7 @@ import (
 )
 
 // forwardedMethods has what a sequencer does for the gateways.
-var forwardedMethods = map[sequencerpb.Method]func(*Store, context.Context, []byte) (proto.Message, error){
+var forwardedMethods = map[sequencerpb.Method]func(*Store, context.Context, *sequencerpb.Call) (proto.Message, error){
 	sequencerpb.Method_PUT:          decoding((*Store).servePut),
 	sequencerpb.Method_DELETE_RANGE: decoding((*Store).serveDeleteRange),
 	sequencerpb.Method_TXN:          decoding((*Store).serveTxn),
@@ -39,11 +39,15 @@ type message[T any] interface {
 
 func decoding[T any, Request message[T], Response proto.Message](
 	serve func(*Store, context.Context, Request) (Response, error),
-) func(*Store, context.Context, []byte) (proto.Message, error) {
-	return func(s *Store, ctx context.Context, encoded []byte) (proto.Message, error) {
+) func(*Store, context.Context, *sequencerpb.Call) (proto.Message, error) {
+	return func(s *Store, ctx context.Context, call *sequencerpb.Call) (proto.Message, error) {
 		req := Request(new(T))
-		if proto.Unmarshal(encoded, req) != nil {
+		if proto.Unmarshal(call.Request, req) != nil {
 			return nil, errUnknownCall
+		}
+		ctx, err := withForwardedBlocks(ctx, req, call.CompressedPuts)
+		if err != nil {
+			return nil, err
 		}
 		return serve(s, ctx, req)
 	}
@@ -83,7 +87,7 @@ func (s *Store) serveForwarded(ctx context.Context, call *sequencerpb.Call, memo
 		return nil
 	}
 
-	resp, err := serve(s, withReadLimit(WithHold(ctx, hold), int(call.ReadLimit)), call.Request)
+	resp, err := serve(s, withReadLimit(WithHold(ctx, hold), int(call.ReadLimit)), call)
 	if err != nil {
 		return resultOf(err)
 	}

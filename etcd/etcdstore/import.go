@@ -25,6 +25,7 @@ const importBytes = 7 << 20
 type Import struct {
 	kv      *client.Client
 	history client.Timestamp
+	version byte      // of the keyspace
 	began   time.Time // before the timestamp of history was taken
 	leases  map[int64]bool
 	newest  int64 // the highest revision of a key
@@ -44,7 +45,7 @@ func BeginImport(ctx context.Context, kv *client.Client) (*Import, error) {
 			return err
 		}
 
-		i.history = tx.StartTS()
+		i.history, i.version = tx.StartTS(), st.version
 		return beginFoldedHistory(tx, st, history{firstEvent: unfinished}, emptyRevision, neverCompacted)
 	})
 	if err != nil {
@@ -85,7 +86,7 @@ func CheckImportedKey(kv *mvccpb.KeyValue) error {
 	switch {
 	case len(kv.Key) > MaxKey:
 		return fmt.Errorf("has %d bytes, but the limit is %d", len(kv.Key), MaxKey)
-	case len(kv.Value) > MaxValue && len(encodeKeyValue(kv)) > request.DefaultLimits().ValueBytes:
+	case len(kv.Value) > MaxValue && len(encodeKeyValue(kv, etcdrow.FirstVersion)) > request.DefaultLimits().ValueBytes:
 		return fmt.Errorf("has a value of %d bytes, but the limit is %d", len(kv.Value), MaxValue)
 	}
 	return nil
@@ -133,7 +134,7 @@ func (i *Import) AddKey(ctx context.Context, kv *mvccpb.KeyValue) error {
 	}
 
 	i.newest = max(i.newest, kv.ModRevision)
-	i.add(keyRow(kv.Key), encodeKeyValue(kv))
+	i.add(keyRow(kv.Key), encodeKeyValue(kv, i.version))
 	if kv.Lease != 0 {
 		i.add(boundRow(kv.Lease, kv.Key), boundValue)
 	}

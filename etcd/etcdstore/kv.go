@@ -39,7 +39,9 @@ func (s *Store) servePut(ctx context.Context, req *pb.PutRequest) (*pb.PutRespon
 	var named namedRows
 	named.addPut(req)
 
+	blocks := s.blocksFor(ctx, req)
 	return serveWrite(ctx, s, named, func(e *evaluation) (*pb.PutResponse, error) {
+		e.blocks = blocks
 		resp, _, err := txn.Put(ctx, noLog, etcdLessor{e: e}, etcdKV{e: e}, req)
 		return resp, err
 	})
@@ -69,13 +71,14 @@ func (s *Store) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, e
 }
 
 func (s *Store) serveTxn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
-	var named namedRows
+	named := namedRows{compared: make(comparedKeys)}
 	named.addTxn(req)
 	slices.SortFunc(named.single, bytes.Compare)
 	named.single = slices.CompactFunc(named.single, bytes.Equal)
 
+	blocks := s.blocksFor(ctx, req)
 	evaluate := func(e *evaluation) (*pb.TxnResponse, error) {
-		e.selections = named.selections
+		e.selections, e.blocks, e.compared = named.selections, blocks, named.compared
 		resp, _, err := txn.Txn(ctx, noLog, req, false, etcdKV{e: e}, etcdLessor{e: e}, false)
 		return resp, err
 	}
@@ -142,6 +145,7 @@ func (n *namedRows) add(key []byte, end *[]byte) {
 
 func (n *namedRows) addRange(req *pb.RangeRequest) {
 	n.selections.add(req)
+	n.compared.note(req.Key, false)
 	before := *n
 	n.add(req.Key, &req.RangeEnd)
 	if req.Revision > 0 && req.RangeEnd != nil { // a single key is often unchanged since
@@ -151,6 +155,7 @@ func (n *namedRows) addRange(req *pb.RangeRequest) {
 
 func (n *namedRows) addPut(req *pb.PutRequest) {
 	n.single = append(n.single, keyRow(req.Key))
+	n.compared.note(req.Key, false)
 	if req.Lease != 0 {
 		n.single = append(n.single, leaseRow(req.Lease))
 	}
@@ -159,6 +164,7 @@ func (n *namedRows) addPut(req *pb.PutRequest) {
 func (n *namedRows) addTxn(req *pb.TxnRequest) {
 	for _, c := range req.Compare {
 		n.add(c.Key, &c.RangeEnd)
+		n.compared.note(c.Key, c.Target != pb.Compare_VALUE)
 	}
 
 	for _, op := range slices.Concat(req.Success, req.Failure) {
@@ -169,8 +175,23 @@ func (n *namedRows) addTxn(req *pb.TxnRequest) {
 			n.addPut(op.RequestPut)
 		case *pb.RequestOp_RequestDeleteRange:
 			n.add(op.RequestDeleteRange.Key, &op.RequestDeleteRange.RangeEnd)
+			n.compared.note(op.RequestDeleteRange.Key, false)
 		case *pb.RequestOp_RequestTxn:
 			n.addTxn(op.RequestTxn)
 		}
 	}
 }
+
+// comparedKeys has the keys of a transaction's comparisons that need no value, so that the writer does not
+// decompress it. As in selections, the address of a key identifies its request. It may be nil.
+type comparedKeys map[*byte]bool
+
+// note must see every key of the transaction, because an operation may share its key with a comparison.
+func (k comparedKeys) note(key []byte, withoutValue bool) {
+	if k != nil && len(key) > 0 {
+		without, seen := k[&key[0]]
+		k[&key[0]] = withoutValue && (without || !seen)
+	}
+}
+
+func (k comparedKeys) has(key []byte) bool { return len(key) > 0 && k[&key[0]] }

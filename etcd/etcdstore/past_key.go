@@ -45,7 +45,7 @@ func (e *evaluation) getAt(row []byte, revision int64) []byte {
 // missing key does not show when it was deleted.
 func unchangedSince(value []byte, revision int64) bool {
 	var created, modified int64
-	_, err := parseRowValue(value, &created, &modified)
+	_, err := parseKeyNumbers(value, &created, &modified)
 	return err == nil && modified <= revision
 }
 

@@ -27,6 +27,7 @@ type namedRows struct {
 	ranges []rowRange
 
 	selections selections
+	compared   comparedKeys
 
 	derived func(*evaluation) [][]byte // returns further single rows, which the ranges list; may be nil
 }

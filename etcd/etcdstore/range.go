@@ -59,7 +59,13 @@ func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptio
 
 	if end == nil {
 		row := keyRow(key)
-		if value := e.getAt(row, e.checkRevision(o.Rev)); value != nil {
+		switch value := e.getAt(row, e.checkRevision(o.Rev)); {
+		case value == nil:
+		case e.compared.has(key):
+			k, err := parseKey(row, value)
+			check(err)
+			k.Value, result.KVs = nil, []*mvccpb.KeyValue{k.KeyValue}
+		default:
 			result.KVs = []*mvccpb.KeyValue{keyReader{evaluation: e, keysOnly: o.FastKeysOnly}.decode(row, value)}
 		}
 		result.Count = len(result.KVs)

@@ -77,7 +77,7 @@ func (s *survey) repair(ctx context.Context, kv *client.Client) error {
 	revision := max(s.end.revision, s.newestKey, emptyRevision) + 1
 	return s.update(ctx, kv, func(tx *client.Tx) error {
 		h := history{id: tx.StartTS(), firstEvent: revision, origin: s.history.origin}
-		if err := beginFoldedHistory(tx, &state{position: s.end}, h, revision, revision); err != nil {
+		if err := beginFoldedHistory(tx, &state{position: s.end, version: s.version}, h, revision, revision); err != nil {
 			return err
 		}
 		return putSuspended(tx, h)

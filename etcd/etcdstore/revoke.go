@@ -124,7 +124,7 @@ func (e *evaluation) revoke(l lease) (complete bool) {
 // may be missing, or have been put again without that lease. Then only the index changes.
 func (e *evaluation) deleteBound(id int64, row []byte) {
 	value := e.get(row)
-	if kv, err := decodeKeyValue(row, value); err == nil && kv.Lease == id {
+	if kv, err := parseKey(row, value); err == nil && kv.Lease == id {
 		e.deleteKey(row, value)
 	} else {
 		e.rebind(row[1:], id, 0)

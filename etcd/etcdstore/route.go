@@ -127,19 +127,21 @@ func (s *Store) awaitRoute(ctx context.Context, last *route, pause time.Duration
 
 // forward sends a request to the sequencer, and fills in the response.
 func (sub *subscription) forward(ctx context.Context, method sequencerpb.Method, req, resp proto.Message) error {
+	size := proto.Size(req)
+	if size > maxRequestMessage-unheldBytes {
+		return errWriteTooLarge
+	}
+	req, compressed := sub.store.withBlocksAsValues(req)
 	encoded, err := proto.Marshal(req)
 	if err != nil {
 		return err
 	}
-	if len(encoded) > maxRequestMessage-unheldBytes {
-		return errWriteTooLarge
-	}
 	sub.store.totals.forwarded.Add(1)
 
-	call := &sequencerpb.Call{Method: method, Request: encoded}
+	call := &sequencerpb.Call{Method: method, Request: encoded, CompressedPuts: compressed}
 	hold := holdOf(ctx)
 	if hold != nil {
-		call.ReadLimit = int64(unheldBytes + 2*len(encoded))
+		call.ReadLimit = int64(unheldBytes + 2*size)
 	}
 
 	for ctx.Err() == nil {

@@ -1,10 +1,7 @@
 package etcdstore
 
 import (
-	"bytes"
 	"encoding/binary"
-
-	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
@@ -58,8 +55,8 @@ func rowValue(payload []byte, numbers ...int64) []byte {
 	return append(append(make([]byte, 0, len(head)+len(payload)), head...), payload...)
 }
 
-// withVersion changes the version of a result of rowValue. Only entries and the folded position have
-// a version other than the first.
+// withVersion changes the version of a result of rowValue. Only entries, the folded position and
+// compressed keys have a version other than the first.
 func withVersion(value []byte, version byte) []byte {
 	value[0] = version
 	return value
@@ -90,24 +87,4 @@ func parseNumbers(payload []byte, numbers []*int64) ([]byte, error) {
 		return nil, errDamaged
 	}
 	return rest, nil
-}
-
-func encodeKeyValue(kv *mvccpb.KeyValue) []byte {
-	return rowValue(kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
-}
-
-// decodeKeyValue returns a message that shares the memory of its arguments.
-func decodeKeyValue(row, value []byte) (kv *mvccpb.KeyValue, err error) {
-	kv = &mvccpb.KeyValue{Key: row[1:len(row):len(row)]}
-	kv.Value, err = parseRowValue(value, &kv.CreateRevision, &kv.ModRevision, &kv.Version, &kv.Lease)
-	return kv, err
-}
-
-// decodeKey is like decodeKeyValue, but omits the value and the lease, as etcd does for keys_only. It
-// needs only the head of a value, in which three numbers always fit. It copies the key, because that
-// may share its memory with values.
-func decodeKey(row, head []byte) (kv *mvccpb.KeyValue, err error) {
-	kv = &mvccpb.KeyValue{Key: bytes.Clone(row[1:])}
-	_, err = parseRowValue(head, &kv.CreateRevision, &kv.ModRevision, &kv.Version)
-	return kv, err
 }

@@ -163,7 +163,7 @@ func TestRowFromAnOlderStateIsNotKept(t *testing.T) {
 	e := s.newEvaluation(t.Context())
 	require.NoError(t, e.prefetch(namedRows{single: [][]byte{row}}))
 	exists := func(st *state) (found bool) {
-		b := newBatch(st, 1)
+		b := newBatch(st, 1, st.version)
 		require.NoError(t, e.run(b.state, b, func(e *evaluation) error {
 			found = e.get(row) != nil
 			return nil

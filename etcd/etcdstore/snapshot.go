@@ -109,14 +109,18 @@ func (s *Snapshot) scan(ctx context.Context, prefix byte) iter.Seq2[client.Entry
 	}
 }
 
-// Keys returns the users' keys in order. Each value also encodes the key's revisions and its lease.
-// An error is the last element, also if a key does not fit the journal or the leases.
+// Keys returns the users' keys in order. Each value also encodes the key's revisions and its lease. None
+// is compressed, so equal keys have equal values. An error is the last element, also if a key does not fit the journal or the leases.
 func (s *Snapshot) Keys(ctx context.Context) iter.Seq2[client.Entry, error] {
 	return func(yield func(client.Entry, error) bool) {
 		for row, err := range s.scan(ctx, etcdrow.Key) {
+			var kv *mvccpb.KeyValue
 			if err == nil {
-				_, err = s.decodeKey(row)
+				kv, err = s.decodeKey(row)
 				row.Key = row.Key[1:]
+			}
+			if err == nil && etcdrow.IsCompressed(row.Value) {
+				row.Value = encodeKeyValue(kv, etcdrow.FirstVersion)
 			}
 			if !yield(row, err) || err != nil {
 				return

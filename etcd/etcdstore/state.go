@@ -19,6 +19,7 @@ type checkpoint struct {
 	folded  position
 
 	// These are the values at that position.
+	version    byte
 	compacted  int64
 	storedTerm term
 }
@@ -44,7 +45,9 @@ func (c *checkpoint) decode(root, fold []byte) (err error) {
 	if c.history, err = decodeHistory(root); err != nil {
 		return err
 	}
-	_, err = parseAnyVersion(fold, &c.folded.revision, &c.folded.index, &c.compacted)
+	if _, err = parseAnyVersion(fold, &c.folded.revision, &c.folded.index, &c.compacted); err == nil {
+		c.version = fold[0]
+	}
 	return err
 }
 
@@ -57,6 +60,7 @@ func putFolded(tx *client.Tx, e *entry) error {
 // never changed: change a clone.
 type state struct {
 	position
+	version    byte // of the last entry
 	compacted  int64
 	storedTerm term
 
@@ -76,7 +80,7 @@ type state struct {
 // newState returns the state at the folded position.
 func newState(base checkpoint) *state {
 	return &state{
-		position: base.folded, compacted: base.compacted, storedTerm: base.storedTerm,
+		position: base.folded, version: base.version, compacted: base.compacted, storedTerm: base.storedTerm,
 		base: base, cache: newRowCache(base), counts: newCountedRanges(base), tail: newTail(),
 	}
 }
@@ -125,7 +129,7 @@ func (st *state) applyChanges(e *entry) {
 		st.storedSummary = summaryAfter(st.storedSummary, e)
 	}
 
-	st.lastEntry, st.position, st.compacted = e, e.to, e.compacted
+	st.lastEntry, st.position, st.version, st.compacted = e, e.to, e.version, e.compacted
 	st.storedTerm = termAfter(st.storedTerm, e)
 	st.size += e.size
 }

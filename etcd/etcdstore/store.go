@@ -39,6 +39,10 @@ type Options struct {
 	// revisions that are about to lose their versions.
 	LifeTime func() time.Duration
 
+	// MayCompress reports whether all servers read compressed values. The next entry then gives the
+	// keyspace their version. It may be nil.
+	MayCompress func() bool
+
 	// CacheBytes is the memory for keys that requests have named, so that the next ones need not read them.
 	CacheBytes int
 }
@@ -64,6 +68,8 @@ type Store struct {
 	log        *slog.Logger
 	lifeTime   func() time.Duration
 	cacheBytes atomic.Int64
+
+	mayCompress func() bool // may be nil
 
 	boundsTimeout time.Duration // after which a count does without the bounds of regions
 	thresholds    Thresholds
@@ -146,7 +152,7 @@ func newStore(o Options) *Store {
 	s := &Store{
 		id: 1 + rand.Int64N(math.MaxInt64), keyspace: o.Keyspace,
 		links: o.Links, replica: o.Replica, patience: cmp.Or(o.Patience, usualPatience), opened: time.Now(),
-		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime,
+		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime, mayCompress: o.MayCompress,
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		roundDue: make(signal, 1), writeDue: make(signal, 1), foldDue: make(signal, 1),
 		expiryDue: make(signal, 1), termChanged: make(signal, 1), appenderEnded: make(signal, 1),

@@ -23,6 +23,7 @@ type survey struct {
 	folded     position // zero if its row is lost
 	lastFolded position // the beginning of the entry that leads to folded
 	end        position // no entry and no folded position is later
+	version    byte     // the highest of the entries and the keys
 	newestKey  int64    // the highest revision of a key
 
 	lastChanges *lastChanges      // of the journal
@@ -164,12 +165,13 @@ func (s *survey) accept(leases *leaseSurvey, row, value []byte) bool {
 	case etcdrow.Lease, etcdrow.Due, etcdrow.Bound:
 		return leases.accept(row, value)
 	case etcdrow.Key:
-		kv, err := decodeKeyValue(row, value)
+		kv, err := parseKey(row, value)
 		if err != nil || len(kv.Key) == 0 || len(kv.Key) > MaxKey {
 			return false
 		}
 
 		s.Keys++
+		s.version = max(s.version, value[0])
 		s.newestKey = max(s.newestKey, kv.ModRevision)
 		if kv.Lease != 0 {
 			leases.keys[kv.Lease] = append(leases.keys[kv.Lease], bytes.Clone(kv.Key))

@@ -43,7 +43,7 @@ func (c *lastChange) isIn(row, stored []byte) bool {
 		return true
 	}
 
-	kv, err := decodeKeyValue(row, stored)
+	kv, err := parseKey(row, stored)
 	return row[0] == etcdrow.Key && err == nil && kv.ModRevision > c.revision
 }
 

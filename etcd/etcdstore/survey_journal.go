@@ -50,6 +50,7 @@ func (s *survey) addEntry(ctx context.Context, e *entry) error {
 		s.JournalLost = true
 	}
 	s.end = position{max(s.end.revision, e.to.revision), max(s.end.index, e.to.index)}
+	s.version = max(s.version, e.version)
 	if e.to == s.folded {
 		s.lastFolded = e.from
 	}

@@ -68,9 +68,9 @@ func (u *Undo) Keys(ctx context.Context) iter.Seq2[client.Entry, error] {
 			switch id := leaseOf(key.Value); {
 			case err != nil || id == 0:
 			case u.NoExpiry:
-				kv, _ := decodeKeyValue(keyRow(key.Key), key.Value) // Keys has checked it
+				kv, _ := parseKey(keyRow(key.Key), key.Value) // Keys has checked it
 				kv.Lease = 0
-				key.Value = encodeKeyValue(kv)
+				key.Value = kv.encode()
 			case !u.Previewed.leases[id].exists():
 				key.Deadline = time.UnixMilli(u.earlierLease(id).deadline)
 			}
@@ -93,7 +93,7 @@ func (u *Undo) earlierLease(id int64) lease {
 // leaseOf returns the lease in the value of a key's row, or 0.
 func leaseOf(value []byte) (id int64) {
 	var ignored int64
-	_, _ = parseRowValue(value, &ignored, &ignored, &ignored, &id) // a missing key has none
+	_, _ = parseKeyNumbers(value, &ignored, &ignored, &ignored, &id) // a missing key has none
 	return id
 }
 
@@ -215,11 +215,15 @@ func (u *Undo) Write(ctx context.Context, keys []client.Entry) error {
 		rows = append(rows, keyRow(key.Key))
 	}
 
-	return u.update(ctx, func(tx *client.Tx, _ *state) error {
+	return u.update(ctx, func(tx *client.Tx, st *state) error {
 		stored, err := tx.BatchGet(ctx, rows)
 		for i := 0; i < len(keys) && err == nil; i++ {
-			if !bytes.Equal(stored[i], keys[i].Value) {
-				err = errors.Join(setRow(tx, rows[i], keys[i].Value), u.rebind(ctx, tx, keys[i], leaseOf(stored[i])))
+			value := keys[i].Value
+			if kv, unreadable := decodeKeyValue(rows[i], value); unreadable == nil { // or the key is deleted
+				value = encodeKeyValue(kv, st.version)
+			}
+			if !bytes.Equal(stored[i], value) {
+				err = errors.Join(setRow(tx, rows[i], value), u.rebind(ctx, tx, keys[i], leaseOf(stored[i])))
 			}
 		}
 		return err

@@ -184,7 +184,7 @@ func (w *writer) append(ctx context.Context, st *state, a *openAppender, writes 
 		return writes, err
 	}
 
-	b := newBatch(st, start)
+	b := newBatch(st, start, w.nextVersion(st))
 	taken := b.take(writes)
 	f := &flight{batch: b, writes: writes[:taken:taken], appender: a, proposed: time.Now()}
 	w.expiry.noteWait(f.proposed.Sub(b.entry.arrived))

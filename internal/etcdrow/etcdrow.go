@@ -11,8 +11,9 @@ const (
 	// The entries and the folded position have the keyspace's format as their version.
 	UpgradedVersion      = 2 // the sequencer renews leases in memory
 	OmittedValuesVersion = 3 // a large deletion omits the previous values
+	CompressedVersion    = 4 // the row of a key may have this version too, and then has a compressed value
 
-	NewestVersion = OmittedValuesVersion
+	NewestVersion = CompressedVersion
 )
 
 // The first byte of a row's key. None of them is text, so a stray key is not mistaken for a row.
@@ -27,6 +28,9 @@ const (
 	Turn
 	End
 )
+
+// JournalKeyBytes is the length of the key of an entry's row.
+const JournalKeyBytes = 1 + 3*8
 
 // Parse reads the first numbers of a value of any version.
 func Parse(value []byte, numbers ...*int64) (rest []byte, valid bool) {

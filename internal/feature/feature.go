@@ -9,13 +9,15 @@ const (
 	// a catalog of keyspaces and rights, so none can be lost.
 	Keyspaces Feature = iota
 
-	Pair // numbered and rehearsed promotions, and credentials that two sites share
+	Pair           // numbered and rehearsed promotions, and credentials that two sites share
+	CompressedEtcd // the version 4 of etcd's rows
 )
 
 // levels is the table of features. The level of a released feature never changes.
 var levels = [...]uint64{
-	Keyspaces: 4,
-	Pair:      9,
+	Keyspaces:      4,
+	Pair:           9,
+	CompressedEtcd: 9,
 }
 
 // Floor is the lowest level at which a store serves clients, so nothing asks for the features up to

@@ -28,6 +28,9 @@ type Catalog struct {
 	Access      Access      `json:"access,omitzero"`
 	Standby     Standby     `json:"standby,omitzero"`
 
+	// CompressedEtcd lets etcd keyspaces compress their values. It is never cleared.
+	CompressedEtcd bool `json:"compressed_etcd,omitempty"`
+
 	// Roles is set only in the copy that a gateway receives, and is never stored.
 	Roles *Roles `json:"roles,omitempty"`
 

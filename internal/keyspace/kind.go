@@ -26,5 +26,8 @@ func LevelOf(c *Catalog) uint64 {
 	if s := &c.Standby; s.Promotion.Number != 0 || s.Successor.Number != 0 || s.Rehearsal || c.Access.Pair.Site != 0 {
 		return feature.Pair.Level()
 	}
+	if c.CompressedEtcd {
+		return feature.CompressedEtcd.Level()
+	}
 	return 0
 }

@@ -67,7 +67,7 @@ func (c *Cluster) writeBootstrap(ctx context.Context, s *metapb.Store, first *me
 		If: []storage.Cond{{Key: storage.BootstrapPath}},
 		Then: []storage.Op{
 			storage.Put(storage.BootstrapPath, storage.EncodeNumber(first.Id)), storage.Put(storage.KindPath, []byte(k)), store, region,
-			storage.Put(storage.EtcdFormatPath, storage.EncodeNumber(etcdrow.NewestVersion)),
+			storage.Put(storage.EtcdFormatPath, storage.EncodeNumber(etcdrow.OmittedValuesVersion)),
 		},
 	})
 	if errors.Is(err, storage.ErrConflict) {

@@ -43,6 +43,10 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 				"upgrade the program, and create a new full backup")
 	}
 
+	if err := t.noteBackupJob(extpb.GetClusterConfigRequest(req).Level()); err != nil {
+		return nil, err
+	}
+
 	var details extpb.BackupDetails
 	_ = json.Unmarshal(extpb.GetClusterConfigRequest(req).BackupDetails(), &details) // the list rejects invalid ones
 

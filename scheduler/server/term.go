@@ -62,6 +62,8 @@ type term struct {
 	kept        *keptReplicas
 	reportsDue  time.Time // until then, splits wait for the first heartbeats of the stores
 
+	currentBackupJob atomic.Bool // the last report of a backup in this term has come from this release
+
 	earlyMove atomic.Pointer[time.Time] // of the last event of recordEarlyMove
 }
 
@@ -97,6 +99,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.startCheck.Run(ctx) })
 	loops.Go(t.catalog.Run)
 	loops.Go(func() { s.recordPair(ctx, t) })
+	loops.Go(func() { s.allowCompression(ctx, t) })
 	loops.Go(observe)
 	loops.Go(func() { probeStores(ctx, t.cluster, s.streams, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.Run(ctx, t.takeover.Run(ctx)) })

@@ -83,30 +83,31 @@ type Drop struct {
 	At uint64 `json:"at,string"`
 }
 
-// Features lists what a backup has that the readers of formats 1 to 3 would drop.
+// Features lists what a backup has that the readers of formats 1 to 3 would drop or damage.
 type Features struct {
-	Deadlines     bool `json:"deadlines,omitempty"`
-	KeyspaceKinds bool `json:"keyspace_kinds,omitempty"`
+	Deadlines      bool `json:"deadlines,omitempty"`
+	KeyspaceKinds  bool `json:"keyspace_kinds,omitempty"`
+	CompressedEtcd bool `json:"compressed_etcd,omitempty"` // also those of format 4
 }
 
-// Any reports whether the manifest needs format 4.
-func (f Features) Any() bool { return f != Features{} }
+// Format returns the earliest format that has the features.
+func (f Features) Format() int {
+	switch {
+	case f.CompressedEtcd:
+		return 5
+	case f != Features{}:
+		return 4
+	}
+	return 1
+}
 
 // NewestFormat is the highest format of a backup or a layer that this release reads.
-const NewestFormat = 4
+const NewestFormat = 5
 
 // WhyLaterFormat begins the description of the damage if a later release has written a layer.
 const WhyLaterFormat = "has format"
 
 const manifestHead = "flotilla layer %d %s"
-
-// format returns the earliest format that can hold the chain up to this layer.
-func (m *Manifest) format() int {
-	if m.Features.Any() {
-		return 4
-	}
-	return 1
-}
 
 var nameForm = regexp.MustCompile(`^(?:layer-(\d{8})|(?:changes|catalog)-(\d{8})-[0-9a-f]{16})$`)
 
@@ -151,7 +152,7 @@ func (m *Manifest) DropGap(id uint32) Gap {
 func (m *Manifest) encode() []byte {
 	body, _ := json.Marshal(m) // it has only numbers, strings and valid JSON
 	body = append(body, '\n')
-	return append(fmt.Appendf(nil, manifestHead+"\n", m.format(), seal.Hash(body)), body...)
+	return append(fmt.Appendf(nil, manifestHead+"\n", m.Format(), seal.Hash(body)), body...)
 }
 
 // decodeManifest returns an error that continues a sentence after the file's name.
@@ -166,7 +167,7 @@ func decodeManifest(data []byte) (*Manifest, error) {
 		return nil, fmt.Errorf("%s %d, and this release reads up to %d", WhyLaterFormat, format, NewestFormat)
 	case err != nil || string(head) != fmt.Sprintf(manifestHead, format, seal.Hash(body)):
 		return nil, errors.New("has the wrong checksum")
-	case json.Unmarshal(body, m) != nil || !m.valid() || format != m.format():
+	case json.Unmarshal(body, m) != nil || !m.valid() || format != m.Format():
 		return nil, errors.New("is malformed")
 	}
 	return m, nil

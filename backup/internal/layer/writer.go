@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
@@ -85,6 +86,7 @@ func (w *Writer) add(ctx context.Context, c Change) error {
 	w.written += len(w.encoded)
 	w.next.Changes++
 	w.next.Deadlines = w.next.Deadlines || c.Deadline != 0
+	w.next.CompressedEtcd = w.next.CompressedEtcd || c.Kind == Put && etcdrow.MarksCompression(c.Key, c.Value)
 	w.next.Bytes += uint64(len(c.Key) + len(c.Value))
 	w.next.Gaps = w.next.Gaps.With(c.Gap())
 	if w.written < w.fileBytes && w.sealer.Stored.Len() < fileStoredBytes {

@@ -861,9 +861,11 @@ type Call struct {
 	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
 	TimeoutMillis int64                  `protobuf:"varint,4,opt,name=timeout_millis,json=timeoutMillis,proto3" json:"timeout_millis,omitempty"`
 	// How many bytes the request may read for its response.
-	ReadLimit     int64 `protobuf:"varint,5,opt,name=read_limit,json=readLimit,proto3" json:"read_limit,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ReadLimit int64 `protobuf:"varint,5,opt,name=read_limit,json=readLimit,proto3" json:"read_limit,omitempty"`
+	// The ascending indexes of the request's puts whose values are compressed, as in the rows of keys.
+	CompressedPuts []uint32 `protobuf:"varint,6,rep,packed,name=compressed_puts,json=compressedPuts,proto3" json:"compressed_puts,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Call) Reset() {
@@ -929,6 +931,13 @@ func (x *Call) GetReadLimit() int64 {
 		return x.ReadLimit
 	}
 	return 0
+}
+
+func (x *Call) GetCompressedPuts() []uint32 {
+	if x != nil {
+		return x.CompressedPuts
+	}
+	return nil
 }
 
 type Result struct {
@@ -1168,14 +1177,15 @@ const file_internal_pb_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x03R\x05index\x12\x1a\n" +
 	"\bprevious\x18\x03 \x01(\x04R\bprevious\x12\x18\n" +
-	"\aencoded\x18\x04 \x01(\fR\aencoded\"\xaa\x01\n" +
+	"\aencoded\x18\x04 \x01(\fR\aencoded\"\xd3\x01\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x122\n" +
 	"\x06method\x18\x02 \x01(\x0e2\x1a.flotilla.sequencer.MethodR\x06method\x12\x18\n" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12%\n" +
 	"\x0etimeout_millis\x18\x04 \x01(\x03R\rtimeoutMillis\x12\x1d\n" +
 	"\n" +
-	"read_limit\x18\x05 \x01(\x03R\treadLimit\"\xcc\x01\n" +
+	"read_limit\x18\x05 \x01(\x03R\treadLimit\x12'\n" +
+	"\x0fcompressed_puts\x18\x06 \x03(\rR\x0ecompressedPuts\"\xcc\x01\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.flotilla.sequencer.OutcomeR\aoutcome\x12\x1a\n" +

@@ -12,8 +12,6 @@ import (
 
 // This is all that stores know of the rows that etcd/etcdstore/FORMAT.md describes.
 const (
-	journalKeyBytes = 1 + 3*8
-
 	emptyRevision    = 1
 	neverCompacted   = -1
 	unfinishedImport = -1
@@ -72,7 +70,7 @@ func beginsHistory(row, value []byte, start int64) bool {
 	case bytes.Equal(row, []byte{etcdrow.Turn}):
 		rest, valid := etcdrow.Parse(value, &ignored, &ignored)
 		return valid && len(rest) == 0
-	case len(row) == journalKeyBytes && row[0] == etcdrow.Journal:
+	case len(row) == etcdrow.JournalKeyBytes && row[0] == etcdrow.Journal:
 		entry, _ := etcdrow.Parse(value, &ignored)
 		_, valid := etcdrow.Parse(entry, &revision, &id)
 		return valid && id == start
@@ -83,7 +81,7 @@ func beginsHistory(row, value []byte, start int64) bool {
 // isUpgrade reports whether a row is an upgraded entry that names the start of its transaction.
 // The commands of 0.6.0 write one when they create, import or restore a keyspace.
 func isUpgrade(row, value []byte, start int64) bool {
-	if len(row) != journalKeyBytes || row[0] != etcdrow.Journal {
+	if len(row) != etcdrow.JournalKeyBytes || row[0] != etcdrow.Journal {
 		return false
 	}
 

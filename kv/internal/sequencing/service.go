@@ -111,5 +111,12 @@ func (s *Service) open(id uint32) (o etcdstore.Options, _ error) {
 	kv := client.New(client.Scheduler(s.o.Scheduler), client.Options{
 		ClusterID: s.o.ClusterID, Keyspace: k.Name, AllKeyspaces: true, NoWatch: true, DialOptions: s.o.DialOptions, Logger: log,
 	})
-	return etcdstore.Options{Keyspace: k.Name, Client: kv, Scheduler: s.o.Scheduler, Replica: r, Logger: log}, nil
+	return etcdstore.Options{
+		Keyspace: k.Name, Client: kv, Scheduler: s.o.Scheduler, Replica: r, MayCompress: s.mayCompress, Logger: log,
+	}, nil
+}
+
+func (s *Service) mayCompress() bool {
+	x := s.o.Catalog()
+	return x != nil && x.CompressedEtcd
 }

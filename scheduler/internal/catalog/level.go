@@ -73,7 +73,7 @@ func heldBack(level uint64, servers ...string) error {
 		return errcode.New(errcode.FailedPrecondition, servers[0]+" "+feature.TooOld)
 	}
 	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(
-		"pairs of sites need feature level %d on every store and scheduler: upgrade or remove %s", level, strings.Join(servers, ", ")))
+		"pairs of sites and compressed etcd keyspaces need feature level %d on every store and scheduler: upgrade or remove %s", level, strings.Join(servers, ", ")))
 }
 
 // mayHaveCatalog reports whether the level in force allows that a store has saved a catalog.

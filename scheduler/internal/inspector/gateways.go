@@ -61,11 +61,20 @@ func (in *Inspector) Gateways() *admin.Gateways {
 		}
 	}
 
-	list := &admin.Gateways{Gateways: []admin.Gateway{}, InitialEtcdFormat: etcdrow.NewestVersion}
+	list := &admin.Gateways{Gateways: []admin.Gateway{}, InitialEtcdFormat: etcdrow.OmittedValuesVersion}
 	for _, address := range slices.Sorted(maps.Keys(byAddress)) {
 		list.Gateways = append(list.Gateways, *byAddress[address])
 	}
 	return list
+}
+
+// HasOlderGateway reports whether a gateway may run, or return, that cannot read a version of etcd's rows.
+// A gateway counts until it has reported that version to this leader, has stopped in order, or is forgotten.
+func (in *Inspector) HasOlderGateway(version uint64) bool {
+	reported := in.reportedGateways()
+	return slices.ContainsFunc(in.o.Inventory.Gateways(), func(g finding.Gateway) bool {
+		return g.State != admin.GatewayStopped && (reported[g.Name] == nil || reported[g.Name].EtcdFormat < version)
+	})
 }
 
 // reportedGateways describes the gateways that have reported to this leader recently, by address.

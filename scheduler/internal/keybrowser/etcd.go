@@ -60,6 +60,9 @@ func (e *etcdRows) scanKeys(ctx context.Context, s client.Scan, visit func(key, 
 		var k admin.EtcdKey
 		var lease int64
 		value, valid := etcdrow.Parse(stored, &k.CreateRevision, &k.ModRevision, &k.Version, &lease)
+		if valid && etcdrow.IsCompressed(stored) {
+			value, valid = etcdrow.Decompress(value)
+		}
 		if !valid {
 			fault = errUnreadable
 			return false

@@ -283,6 +283,8 @@ func begin(c *keyspace.Catalog, req standby.Request, w World) error {
 	if to.Load {
 		s.Loaded = w.Now
 	}
+	// The scheduler rejects this step, and not a part of it, while one of its servers could not serve the rows.
+	c.CompressedEtcd = c.CompressedEtcd || req.Catalog != nil && req.Catalog.CompressedEtcd
 	s.Next = to
 	if consistent && req.Catalog != nil {
 		return checkMirror(c.Clone(), req, w)

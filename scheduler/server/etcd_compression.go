@@ -1,0 +1,66 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// runningBackupJob is the age of the last backup up to which its job is assumed to run still.
+const runningBackupJob = 10 * time.Minute
+
+// allowCompression lets the etcd keyspaces compress their values, as soon as every server and the backup
+// job can read those. A cluster without such a keyspace keeps its feature level, and so can be downgraded.
+// A standby follows the choice of its source.
+func (s *Server) allowCompression(ctx context.Context, t *term) {
+	for env.AwaitTick(ctx, s.env, time.Second) == nil {
+		x, err := t.catalog.Index()
+		switch {
+		case err != nil:
+		case x.CompressedEtcd:
+			return
+		case servesEtcd(x.Catalog) && !s.hasOlderReader(t):
+			// The change fails while a store or a scheduler holds the level back, which flotilla status shows.
+			_, err := t.catalog.Change(ctx, func(c *keyspace.Catalog) error {
+				c.CompressedEtcd = true
+				return nil
+			})
+			if err == nil {
+				t.events.Record(ctx, "cluster", "etcd keyspaces compress their values from now on, so the cluster cannot return to 0.6.0")
+			}
+		}
+	}
+}
+
+func servesEtcd(c *keyspace.Catalog) bool {
+	return c.Standby.Role == keyspace.Serving &&
+		slices.ContainsFunc(c.Keyspaces, func(k keyspace.Keyspace) bool { return k.Etcd() && k.State == keyspace.Enabled })
+}
+
+func (s *Server) hasOlderReader(t *term) bool {
+	now := s.clusterEnv().Now()
+	last := t.backups.Show(now).Whole
+	olderJob := last != nil && now.Sub(last.Time) < runningBackupJob && !t.currentBackupJob.Load()
+	return olderJob || t.inspector.HasOlderGateway(etcdrow.CompressedVersion) ||
+		len(t.cluster.HoldingBack(feature.CompressedEtcd.Level())) > 0
+}
+
+// noteBackupJob takes the level of a program that reports a backup. An older one does not mark compressed
+// values, so a standby or a restore of its own release would take them for rows that it can serve.
+func (t *term) noteBackupJob(level uint64) error {
+	current := feature.CompressedEtcd.In(level)
+	t.currentBackupJob.Store(current)
+	if x, err := t.catalog.Index(); err == nil && x.CompressedEtcd && !current {
+		return status.Error(codes.InvalidArgument, "this program is too old for the cluster's compressed etcd keyspaces: "+
+			"upgrade the program, and create a new full backup")
+	}
+	return nil
+}
