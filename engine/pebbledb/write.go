@@ -79,11 +79,15 @@ func (e *Engine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
 	return seq, err
 }
 
+// reusedBatchBytes is the largest batch whose memory pebble keeps for the next. Its default is 1 MiB, which
+// the writes of one round exceed whenever values are long.
+const reusedBatchBytes = 4 << 20
+
 // apply writes the batch that fill builds, together with its sequence number.
 func (e *Engine) apply(bytes int, fill func(*pebble.Batch) error) (uint64, error) {
 	// Writers copy their rows side by side. Filling a batch does not touch the database, which may
 	// therefore be closed.
-	p := e.db.NewBatchWithSize(bytes + 64)
+	p := e.db.NewBatchWithSize(bytes+64, pebble.WithMaxRetainedSizeBytes(reusedBatchBytes))
 	defer p.Close() // it fails only when it is called twice
 	err := fill(p)
 

@@ -64,7 +64,7 @@ func (c *Codec) Name() string { return proto.Name }
 func (c *Codec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(message)
 	if !ok {
-		return marshalOther(v)
+		return c.marshalOther(v)
 	}
 	size := m.Size()
 	if size == 0 {

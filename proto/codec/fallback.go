@@ -10,7 +10,7 @@ import (
 // Messages without kvproto's generated methods go to the protobuf library. The codec that is
 // registered with gRPC would not do: a program may replace it by one of another interface.
 
-func marshalOther(v any) (mem.BufferSlice, error) {
+func (c *Codec) marshalOther(v any) (mem.BufferSlice, error) {
 	if encoded, is := v.(mem.BufferSlice); is {
 		return encoded, nil
 	}
@@ -18,9 +18,18 @@ func marshalOther(v any) (mem.BufferSlice, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := proto.Marshal(m)
-	if err != nil {
+
+	size := proto.Size(m)
+	var data []byte
+	pooled := !mem.IsBelowBufferPoolingThreshold(size) && size < largeMessage
+	if pooled {
+		data = (*c.pool.Get(size))[:0]
+	}
+	if data, err = (proto.MarshalOptions{UseCachedSize: true}).MarshalAppend(data, m); err != nil {
 		return nil, errors.Wrapf(err, "encode %T", v)
+	}
+	if pooled {
+		return mem.BufferSlice{mem.NewBuffer(&data, c.pool)}, nil
 	}
 	return mem.BufferSlice{mem.SliceBuffer(data)}, nil
 }

@@ -12,7 +12,7 @@ import (
 const (
 	// sharedBytes is the size from which the watchers of a value send it without a copy. A write would
 	// otherwise cause a burst of copies, one for each watcher, which delays every application.
-	sharedBytes = 32 << 10
+	sharedBytes = 4 << 10
 
 	// A list of at least longListBytes sends its values from sharedListBytes on without a copy. New memory
 	// for a second copy of the list costs more than encrypting it.

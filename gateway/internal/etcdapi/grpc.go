@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -100,11 +101,21 @@ func (c *call) serveGRPC(ctx context.Context, rpc grpc.ServerStream) error {
 	return e.send(ctx, rpc, data, grpcapi.Client{Stalled: grpcapi.ConnectionOf(ctx).Disconnect, Advanced: c.admitted.AwaitClient})
 }
 
+// maxRequestBuffer is small, because a call holds its buffer before the limits of memory count its request.
+const maxRequestBuffer = 16 << 10
+
+var requestBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // receive reads and decodes a unary request.
 func (c *call) receive(ctx context.Context, wire arrival.Wire, req proto.Message) error {
-	data, err := c.readMessage(ctx, wire)
+	buffer := requestBuffers.Get().(*[]byte)
+	defer requestBuffers.Put(buffer)
+	data, err := c.readMessage(ctx, wire, *buffer)
 	if err != nil {
 		return err
+	}
+	if cap(data) <= maxRequestBuffer {
+		*buffer = data[:0] // decoding copies all fields
 	}
 
 	if _, is := req.(*pb.TxnRequest); is && len(data) > uncountedBytes {
@@ -118,7 +129,7 @@ func (c *call) receive(ctx context.Context, wire arrival.Wire, req proto.Message
 	return nil
 }
 
-func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, error) {
+func (c *call) readMessage(ctx context.Context, wire arrival.Wire, buffer []byte) ([]byte, error) {
 	patience := c.endpoint.server.o.Stall
 	stall := time.AfterFunc(patience, grpcapi.ConnectionOf(ctx).Disconnect)
 	defer stall.Stop()
@@ -149,7 +160,7 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 	if err != nil {
 		return nil, unreadable(err)
 	}
-	return readRequest(content, size, int64(limit))
+	return readRequest(buffer, content, size, int64(limit))
 }
 
 // send returns when gRPC holds only a small part of the message.

@@ -144,7 +144,7 @@ func (x *jsonExchange) bufferBody(ctx context.Context, limit int64) error {
 
 	_ = x.conn.SetReadDeadline(time.Now().Add(timeFor(most, x.patience)))
 	x.call.admitted.AwaitClient()
-	body, err := readRequest(content, size, limit)
+	body, err := readRequest(nil, content, size, limit)
 	x.call.admitted.ResumeWork()
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -84,13 +85,14 @@ func cutField(message *[]byte) (_ protowire.Number, content []byte) {
 	return number, content
 }
 
-// readRequest reads a whole request. Its size is -1 if it is not known.
-func readRequest(r io.Reader, size, limit int64) (data []byte, err error) {
+// readRequest reads a whole request. Its size is -1 if it is not known. The result may use the memory of
+// an empty buffer.
+func readRequest(buffer []byte, r io.Reader, size, limit int64) (data []byte, err error) {
 	switch {
 	case size > limit:
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	case size >= 0:
-		data = make([]byte, size)
+		data = slices.Grow(buffer, int(size))[:size]
 		_, err = io.ReadFull(r, data)
 	default:
 		data, err = io.ReadAll(io.LimitReader(r, limit+1))

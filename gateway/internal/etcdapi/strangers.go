@@ -78,7 +78,7 @@ func (x *jsonExchange) serveLogin(ctx context.Context) error {
 	c.method = c.endpoint.methods[pb.Auth_Authenticate_FullMethodName]
 
 	_ = x.conn.SetReadDeadline(time.Now().Add(grpcapi.StrangerPatience))
-	body, err := readRequest(x.request.Body, x.request.ContentLength, maxLoginBytes)
+	body, err := readRequest(nil, x.request.Body, x.request.ContentLength, maxLoginBytes)
 	if err != nil {
 		return err
 	}

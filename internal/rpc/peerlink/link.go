@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,7 @@ const (
 	congestedBytes = 8 << 20
 	maxQueuedBytes = 128 << 20
 	bufferBytes    = 256 << 10
+	keptBytes      = 2 << 20 // the largest buffer that is used again; a full entry of a journal fits
 )
 
 // ErrSilent ends a link after Timeout.
@@ -176,7 +178,7 @@ func (l *Link) write(w io.Writer) error {
 
 // exchange returns the queued bytes, and reuses those that have been written.
 func (l *Link) exchange(written []byte) (queued []byte) {
-	if cap(written) > bufferBytes {
+	if cap(written) > keptBytes {
 		written = nil
 	}
 
@@ -206,7 +208,7 @@ func (h heard) Read(p []byte) (int, error) {
 }
 
 func read(r *bufio.Reader, maxBytes int, handle func([]byte) error) error {
-	buffer := make([]byte, min(maxBytes, bufferBytes))
+	var buffer []byte
 	for {
 		size, err := binary.ReadUvarint(r)
 		switch {
@@ -218,9 +220,9 @@ func read(r *bufio.Reader, maxBytes int, handle func([]byte) error) error {
 			return fmt.Errorf("a message has %d bytes, but the limit is %d", size, maxBytes)
 		}
 
-		message := buffer
-		if int(size) > len(buffer) {
-			message = make([]byte, size)
+		message := slices.Grow(buffer, int(size))
+		if cap(message) <= keptBytes {
+			buffer = message
 		}
 		if _, err := io.ReadFull(r, message[:size]); err != nil {
 			return err
