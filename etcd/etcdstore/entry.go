@@ -29,6 +29,7 @@ type position struct {
 type change struct {
 	row, value, previous []byte
 	revision             int64 // 0 unless it is the row of a key
+	index                int64 // of the position before its entry; not stored
 }
 
 func (c *change) size() int {
@@ -101,7 +102,7 @@ func decodeEntry(from position, encoded []byte) (*entry, error) {
 	e.version, e.history, e.start = encoded[0], client.Timestamp(history), client.Timestamp(start)
 
 	valid := e.to.revision >= from.revision && etcdrow.ParseChanges(compressed, maxEntryBytes, func(parsed etcdrow.Change) {
-		c := &change{revision: parsed.Revision, row: parsed.Row, value: parsed.Value, previous: parsed.Previous}
+		c := &change{revision: parsed.Revision, row: parsed.Row, value: parsed.Value, previous: parsed.Previous, index: from.index}
 		e.changes = append(e.changes, c)
 		e.size += c.size()
 	})

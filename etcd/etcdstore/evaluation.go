@@ -312,7 +312,7 @@ func (e *evaluation) account(bytes int) {
 
 // set changes a row. The first change of a key gives the request the next revision.
 func (e *evaluation) set(row, value, previous []byte) {
-	c := &change{row: row, value: value, previous: previous}
+	c := &change{row: row, value: value, previous: previous, index: e.batch.entry.from.index}
 	if row[0] == etcdrow.Key {
 		c.revision = e.began + 1
 		e.batch.revision = c.revision

@@ -56,6 +56,9 @@ func TestFormat(t *testing.T) {
 func FuzzEntry(f *testing.F) {
 	f.Add(sampleEntry().encode())
 	f.Add(sampleSummary().encode())
+	compressed := sampleEntry()
+	compressed.changes[3].value = encodeKeyValue(&mvccpb.KeyValue{Value: []byte(long("v"))}, etcdrow.CompressedVersion)
+	f.Add(compressed.encode())
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		if s := decodeSummary(encoded); s != nil {
 			require.Equal(t, s, decodeSummary(s.encode()))
@@ -118,9 +121,10 @@ func TestTheSequencerUpgradesAKeyspaceOfAnyVersion(t *testing.T) {
 			require.Equal(t, version, s.latest().lastEntry.version, "a read changes nothing")
 
 			s.takeOver()
-			require.EqualValues(t, etcdrow.NewestVersion, s.latest().lastEntry.version)
+			upgraded := max(version, etcdrow.OmittedValuesVersion)
+			require.EqualValues(t, upgraded, s.latest().lastEntry.version)
 			s.foldAll()
-			require.EqualValues(t, etcdrow.NewestVersion, r.rows(etcdrow.Fold)[0].Value[0])
+			require.EqualValues(t, upgraded, r.rows(etcdrow.Fold)[0].Value[0])
 			requireData()
 		})
 	}
@@ -132,8 +136,8 @@ func TestFormatOfOmittedValues(t *testing.T) {
 		from: position{301, 21}, to: position{302, 22}, history: 1000, start: 2100, compacted: 7,
 		version: etcdrow.OmittedValuesVersion,
 		changes: []*change{
-			{row: keyRow([]byte("key")), previous: omittedValue, revision: 302},
-			{row: boundRow(9, []byte("key")), previous: boundValue},
+			{row: keyRow([]byte("key")), previous: omittedValue, revision: 302, index: 21},
+			{row: boundRow(9, []byte("key")), previous: boundValue, index: 21},
 		},
 	}
 	golden := must(hex.DecodeString(strings.TrimSpace(string(must(os.ReadFile("testdata/omitted.golden"))))))

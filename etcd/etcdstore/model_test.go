@@ -6,12 +6,15 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
 
 var (
@@ -107,12 +110,16 @@ func TestStoresFollowTheModel(t *testing.T) {
 	stores := []*testStore{r.manual(), r.manual(), r.manual()}
 	stores[0].thresholds.KeptDeletionBytes, stores[1].thresholds.KeptDeletionBytes = 0, 2*rowOverhead
 
+	var compresses atomic.Bool
+	stores[1].mayCompress = compresses.Load
+
 	for step := range *steps {
+		compresses.Store(step > *steps/3)
 		s := stores[m.IntN(41)/20] // the third one falls behind
 
 		switch n := m.IntN(100); {
 		case n < 30:
-			key, value := m.someKey(), fmt.Sprintf("%0*d", 1+m.IntN(300), step)
+			key, value := m.someKey(), fmt.Sprintf("%0*d", 1+m.IntN(300)+m.IntN(2)*etcdrow.LongValue, step)
 			m.set(value, key)
 			require.Equal(t, m.revision(), s.put(key, value))
 		case n < 35:

@@ -194,14 +194,18 @@ func (st *state) withBase(base checkpoint) *state {
 	folded := st.entries[:len(st.entries)-len(next.entries)]
 	st.cache.advance(base, folded)
 	st.counts.advance(base, folded)
-	for _, e := range folded {
-		next.size -= e.size
-		for _, c := range e.changes {
-			if last, found := next.tail.Delete(c); found && last != c {
-				next.tail.ReplaceOrInsert(last) // this is the rare case when the tail is large
-			}
-		}
+	if len(folded) == 0 {
+		return next
 	}
+
+	// Adding rows in their order takes far less than finding each folded row in a large tree.
+	next.size, next.tail = st.size-sizeOf(folded), newTail()
+	st.tail.Ascend(func(c *change) (more bool) {
+		if c.index >= base.folded.index {
+			next.tail.ReplaceOrInsert(c)
+		}
+		return true
+	})
 	return next
 }
 

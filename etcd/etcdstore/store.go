@@ -105,6 +105,7 @@ type Store struct {
 	expiry    expiry
 	deadlines deadlines
 	totals    struct{ rounds, commits, conflicts, folds, reloads, expired, panics, forwarded atomic.Uint64 }
+	busy      atomic.Int64 // see Stats.Busy
 	panicLog  rate.Sometimes
 
 	stop    context.CancelFunc
@@ -240,8 +241,9 @@ func (m *moment) elapsed() time.Duration {
 type Stats struct {
 	Rounds, Commits, Conflicts, Folds, Reloads, ExpiredLeases, Panics, Forwarded uint64
 
-	TailBytes int  // of the changes that it has in memory now
-	Sequencer bool // it has the keyspace's term, as far as it knows
+	Busy      time.Duration // for which the writer has evaluated, encoded and proposed entries
+	TailBytes int           // of the changes that it has in memory now
+	Sequencer bool          // it has the keyspace's term, as far as it knows
 }
 
 // Stats returns the present counts.
@@ -250,7 +252,7 @@ func (s *Store) Stats() Stats {
 	stats := Stats{
 		Rounds: t.rounds.Load(), Commits: t.commits.Load(), Conflicts: t.conflicts.Load(),
 		Folds: t.folds.Load(), Reloads: t.reloads.Load(), ExpiredLeases: t.expired.Load(),
-		Panics: t.panics.Load(), Forwarded: t.forwarded.Load(),
+		Panics: t.panics.Load(), Forwarded: t.forwarded.Load(), Busy: time.Duration(s.busy.Load()),
 	}
 	if st := s.current.Load(); st != nil {
 		stats.TailBytes, stats.Sequencer = st.size, s.sequences(st)

@@ -185,6 +185,7 @@ func (w *writer) append(ctx context.Context, st *state, a *openAppender, writes 
 	}
 
 	b := newBatch(st, start, w.nextVersion(st))
+	defer func() { w.busy.Add(int64(time.Since(b.entry.arrived))) }()
 	taken := b.take(writes)
 	f := &flight{batch: b, writes: writes[:taken:taken], appender: a, proposed: time.Now()}
 	w.expiry.noteWait(f.proposed.Sub(b.entry.arrived))

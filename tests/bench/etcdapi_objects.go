@@ -148,35 +148,44 @@ func (t target) prepareUpdates(ctx context.Context, prefix string) (update func(
 
 // updatesOf5KiB lets each caller update its own objects in turn, as Kubernetes does.
 func updatesOf5KiB(callers int) oneRun {
-	const prefix, size, batch = "/registry/uniform/", 5 << 10, 64
 	return func(ctx context.Context, t target) (result, error) {
-		// The texts are made in advance, because that takes about as much CPU as the client's request.
-		texts, revisions := make([][]byte, updatedObjects), make([]int64, updatedObjects)
-		put := func(i int) clientv3.Op {
-			copy(texts[i], strconv.FormatInt(time.Now().UnixNano(), 10))
-			return clientv3.OpPut(objectKey(prefix, i), string(texts[i]))
+		update, err := t.prepareUniform(ctx, 5<<10, callers)
+		if err != nil {
+			return result{}, err
 		}
-
-		for first := 0; first < updatedObjects; first += batch {
-			var puts []clientv3.Op
-			for i := first; i < first+batch; i++ {
-				texts[i] = objectText(i, size, 0)
-				puts = append(puts, put(i))
-			}
-			created, err := t.client().Txn(ctx).Then(puts...).Commit()
-			if err != nil {
-				return result{}, err
-			}
-			copy(revisions[first:], slices.Repeat([]int64{created.Header.Revision}, batch))
-		}
-
-		sent := make([]int, callers)
-		return t.repeatAfter(ctx, t.warmUp(), callers, func(caller int) error {
-			i := (sent[caller]*callers + caller) % updatedObjects
-			sent[caller]++
-			return updateObject(ctx, t.api.at(caller), put(i), &revisions[i])
-		})
+		return t.repeatAfter(ctx, t.warmUp(), callers, update)
 	}
+}
+
+// prepareUniform creates objects of one size, and returns a function that updates a caller's next one.
+func (t target) prepareUniform(ctx context.Context, size, callers int) (update func(caller int) error, _ error) {
+	const prefix, batch = "/registry/uniform/", 64
+
+	// The texts are made in advance, because that takes about as much CPU as the client's request.
+	texts, revisions := make([][]byte, updatedObjects), make([]int64, updatedObjects)
+	put := func(i int) clientv3.Op {
+		copy(texts[i], strconv.FormatInt(time.Now().UnixNano(), 10))
+		return clientv3.OpPut(objectKey(prefix, i), string(texts[i]))
+	}
+	for first := 0; first < updatedObjects; first += batch {
+		var puts []clientv3.Op
+		for i := first; i < first+batch; i++ {
+			texts[i] = objectText(i, size, 0)
+			puts = append(puts, put(i))
+		}
+		created, err := t.client().Txn(ctx).Then(puts...).Commit()
+		if err != nil {
+			return nil, err
+		}
+		copy(revisions[first:], slices.Repeat([]int64{created.Header.Revision}, batch))
+	}
+
+	sent := make([]int, callers)
+	return func(caller int) error {
+		i := (sent[caller]*callers + caller) % updatedObjects
+		sent[caller]++
+		return updateObject(ctx, t.api.at(caller), put(i), &revisions[i])
+	}, nil
 }
 
 // largeUpdates also counts the bytes of a rest after the run, in which folds and compactions end.

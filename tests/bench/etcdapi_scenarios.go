@@ -48,8 +48,10 @@ var scenarios = []scenario{
 	{name: "kubernetes", main: true, run: likeKubernetes, readings: kubernetesReadings(0.7, 1)},
 	{name: "locks", run: takeLocks, readings: withCPU(perSecond.atLeast(1))},
 	{name: "resume-watches", main: true, run: resumeWatches, readings: withCPU(totalTime, serversCPU.atMost(1.5))},
-	{name: "one-update", main: true, ceiling: true, run: updatesOf5KiB(1), readings: withCPU(perSecond, serversCPU)},
-	{name: "updates", main: true, ceiling: true, run: updatesOf5KiB(256), readings: withCPU(perSecond, serversCPU)},
+	{name: "one-update", main: true, ceiling: true, run: updatesOf5KiB(1), readings: withCPU(perSecond.atLeast(1.4), serversCPU)},
+	{name: "updates", main: true, ceiling: true, run: updatesOf5KiB(256), readings: withCPU(perSecond.atLeast(1.6), serversCPU)},
+	{name: "serial-small", ours: serialCosts(900), readings: serialReadings()},
+	{name: "serial-large", ours: serialCosts(10_000), readings: serialReadings()},
 
 	{name: "single-one-get", through: leadingHost, run: requests("get", 1), readings: withCPU(medianTime)},
 	{name: "single-gets", through: leadingHost, run: requests("get", 256), readings: withCPU(perSecond)},

@@ -27,16 +27,17 @@ var sizeStates = []sizeState{
 	{
 		name: objectsState, title: "objects of 2 to 8 KiB", keys: 400_000, copies: true,
 		goals: map[string]sizeGoal{
-			"load: seconds":         {most: 1.1},
-			"count: seconds":        {most: 0.5},
-			"page: seconds":         {most: 0.7},
-			"keys: seconds":         {most: 1.5},
-			"list: seconds":         {most: 0.7},
-			"list: CPU seconds":     {most: 1.1},
-			"gets: a second":        {least: 1.2},
-			"updates: a second":     {least: 1.6},
-			"restore: MiB a second": {least: 2, of: earlierBinary},
-			"import: MiB a second":  {least: 2, of: earlierBinary},
+			"load: seconds":                {most: 0.9},
+			"load: written on a host, MiB": {most: 1},
+			"count: seconds":               {most: 0.5},
+			"page: seconds":                {most: 0.7},
+			"keys: seconds":                {most: 1.5},
+			"list: seconds":                {most: 0.7},
+			"list: CPU seconds":            {most: 1.1},
+			"gets: a second":               {least: 1.5},
+			"updates: a second":            {least: 2},
+			"restore: MiB a second":        {least: 2, of: earlierBinary},
+			"import: MiB a second":         {least: 2, of: earlierBinary},
 		},
 	},
 	{
@@ -63,7 +64,7 @@ var sizeStates = []sizeState{
 	},
 	{
 		name: "pods", title: "pods of 2 to 8 KiB, under kube-apiserver", keys: 150_000, pods: true,
-		goals: map[string]sizeGoal{"apiserver: seconds": {most: 1}},
+		goals: map[string]sizeGoal{"apiserver: seconds": {most: 0.8}},
 	},
 }
 

@@ -73,8 +73,8 @@ func TestGoalsFindTheirBaselinesInEarlierRuns(t *testing.T) {
 	require.NoError(t, first.add(objects, "gets", [][]values{rates("a second", 10, 40, 20), rates("a second", 5, 20, 40)}))
 	require.NoError(t, first.add(objects, "load", [][]values{rates("seconds", 3), rates("seconds", 2)}))
 	require.NoError(t, first.add(beyond, "restore", [][]values{rates("MiB a second", 10)}))
-	assert.Contains(t, printed(first, objects), "at least 1.2× etcd: 2.00, met")
-	assert.Contains(t, printed(first, objects), "at most 1.1× etcd: 1.50, MISSED")
+	assert.Contains(t, printed(first, objects), "at least 1.5× etcd: 2.00, met")
+	assert.Contains(t, printed(first, objects), "at most 0.9× etcd: 1.50, MISSED")
 	assert.Contains(t, printed(first, beyond), "at least 2× before: not compared")
 
 	second, err := openSizeReport(sizePlan{scale: 1, output: file, before: file})

@@ -50,9 +50,9 @@
 //
 // # Two releases
 //
-// Either the source or the standby runs 0.6.0. The load moves to the standby and back, with the checks
-// of the planned switch. The old site is then upgraded in the manual's order, the sites are paired, and
-// one client follows a third switch.
+// In the manual's order, the load moves from 0.6.0 to an upgraded standby, and the old site is upgraded
+// before the way back. In the other order, the old follower stops with a finding, and continues after its
+// upgrade without a reload. The sites are then paired, and one client follows a further switch.
 //
 // # Limits
 //

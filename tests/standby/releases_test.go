@@ -27,8 +27,25 @@ const shortInterval = "--interval=1s"
 func TestAPairWithOneSiteOfAnEarlierRelease(t *testing.T) {
 	requireCampaign(t)
 	older, current := earlierBinary(t), currentBinary(t)
-	t.Run("old standby", func(t *testing.T) { switchAndUpgrade(initPair(t, current, older)) })
-	t.Run("old source", func(t *testing.T) { switchAndUpgrade(initPair(t, older, current)) })
+	t.Run("standby first", func(t *testing.T) {
+		p := initPair(t, older, current)
+		load := p.switchLoad(p.startUnderLoad())
+
+		// The upgraded site now compresses etcd's values, so the way back needs the other upgrade.
+		p.upgrade(p.standby)
+		p.reload()
+		p.switchAndPair(load)
+	})
+	t.Run("source first", func(t *testing.T) {
+		p := initPair(t, older, older)
+		load := p.startUnderLoad()
+		p.upgrade(p.source)
+		p.standby.awaitFinding("standby-follower-blocked")
+
+		p.upgrade(p.standby)
+		p.catchUp()
+		p.switchAndPair(load)
+	})
 }
 
 func earlierBinary(t *testing.T) string {
@@ -43,21 +60,17 @@ func earlierBinary(t *testing.T) string {
 	return binary
 }
 
-// switchAndUpgrade switches there and back, upgrades the old site, and then shares the credentials.
-func switchAndUpgrade(p *pair) {
+func (p *pair) startUnderLoad() *load {
 	p.startSites()
 	load := p.startLoad(p.source)
 	p.startAllServices(shortInterval)
-	for range 2 {
-		load = p.switchLoad(load)
-		p.reload()
-	}
+	return load
+}
 
-	for _, s := range []*site{p.standby, p.source} {
-		if s.binary != currentBinary(p.t) {
-			p.upgrade(s)
-		}
-	}
+// switchAndPair switches between two upgraded sites, and then shares the credentials.
+func (p *pair) switchAndPair(load *load) {
+	load = p.switchLoad(load)
+	p.reload()
 
 	// A site that was promoted without a number finds the other's earlier promotion, and must not yield to it.
 	wait.Until(p.t, "the source has the highest number", func() bool { return p.source.role().Number >= p.standby.role().Number })
@@ -88,11 +101,9 @@ func switchAndUpgrade(p *pair) {
 func (p *pair) upgrade(s *site) {
 	s.binary = currentBinary(p.t)
 	p.restartServers(s)
-	p.catchUp()
 
 	require.NoError(p.t, errors.Join(s.backupJob.Stop(wait.Deadline), s.follower.Stop(wait.Deadline)))
 	s.startServices(shortInterval)
-	p.catchUp()
 	p.logf("%s is upgraded", s.name)
 }
 

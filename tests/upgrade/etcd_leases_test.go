@@ -53,13 +53,19 @@ func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 	for _, role := range append([]*process.Role{c.Scheduler}, c.Stores...) {
 		replace(t, c, role, current(t))
 	}
-	for i, g := range c.Gateways {
+	for i, g := range c.Gateways[:2] {
 		replace(t, c, g.Role, current(t))
 		l.requireOnlyAbandonedLeasesEnd(l.clients[i], l.clients[2])
 	}
 	wait.Until(t, "the keyspace is upgraded", isUpgraded)
 
-	replace(t, c, c.Gateways[2].Role, released(t))
+	replace(t, c, c.Gateways[1].Role, released(t))
+	l.requireOnlyAbandonedLeasesEnd(l.clients...)
+
+	for _, g := range c.Gateways[1:] {
+		replace(t, c, g.Role, current(t))
+	}
+	wait.Until(t, "new values are compressed", func() bool { return compressedRows(ctx, t, c) > 0 })
 	l.requireOnlyAbandonedLeasesEnd(l.clients...)
 
 	l.stopWriting()

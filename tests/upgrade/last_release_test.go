@@ -14,8 +14,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/release"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/tests/process"
 	"github.com/flotillakv/flotilla/tests/upgrade"
@@ -56,6 +58,9 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 			// The first etcd keyspace raises the level to the highest of that release.
 			require.NoError(t, b.CreateEtcdKeyspace(within(t, 2*time.Minute), "etcd"))
 			b.otherRows = emptyEtcdRows
+			// An enabled one would be compressed after the upgrade, which leaves no way back.
+			out, err := b.Run(within(t, time.Minute), "keyspace", "disable", "etcd", "--yes")
+			require.NoError(t, err, "%s", out)
 
 			for _, role := range b.Roles() {
 				b.roll(current(t), role)
@@ -95,7 +100,7 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 // all three, and its watch must report each key once, in order.
 func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 	t.Parallel()
-	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, released(t)))
+	c, _, dir := startWith(t, shape{engine: "pebble"}.options(t, released(t)))
 	ctx := within(t, 5*time.Minute)
 	require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
 
@@ -121,13 +126,40 @@ func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 			requireEtcdRanges(ctx, t, etcd, goal)
 		}
 	}
-	roll(current(t), c.Roles())
+	last := c.Gateways[2].Role
+	roll(current(t), slices.DeleteFunc(c.Roles(), func(r *process.Role) bool { return r == last }))
+	awaitFormat(t, c, dir, releasedFormat)
 
-	// These stores get versions that repeat the heads of their values, and scans with hints.
+	// These stores get versions that repeat the heads of their values, and scans with hints. The last
+	// gateway has kept the way back open.
 	roll(released(t), c.Stores)
+	roll(current(t), c.Stores)
+	require.Zero(t, compressedRows(ctx, t, c))
+
+	roll(current(t), []*process.Role{last})
+	awaitFormat(t, c, dir, currentFormat)
+	wait.Until(t, "new values are compressed", func() bool { return compressedRows(ctx, t, c) > 0 })
+	requireEtcdRanges(ctx, t, etcd, created.Load())
+
 	stop()
 
 	requireEtcdKeys(t, watch, created.Load())
+}
+
+// compressedRows counts the folded keys of the keyspace etcd whose values are compressed.
+func compressedRows(ctx context.Context, t *testing.T, c *process.Cluster) (n int) {
+	rows, err := client.Dial(ctx, c.Endpoints(), c.TLS, client.Options{Keyspace: "etcd"})
+	require.NoError(t, err)
+	defer rows.Close()
+	tx, err := rows.Begin(ctx)
+	require.NoError(t, err)
+	for row, err := range tx.Range(ctx, client.Prefix([]byte{etcdrow.Key})) {
+		require.NoError(t, err)
+		if etcdrow.IsCompressed(row.Value) {
+			n++
+		}
+	}
+	return n
 }
 
 // requireEtcdRanges reads the first keys of createEtcdKeys with and without values, and counts them.
@@ -166,8 +198,10 @@ func requireEtcdKeys(t *testing.T, watch clientv3.WatchChan, created int64) {
 
 func etcdKey(n int64) string { return fmt.Sprintf("key/%08d", n) }
 
-// etcdValue is long, so that stores keep it apart from its version.
-func etcdValue(key string) string { return strings.Repeat(key, mvcc.ValueInline/len(key)+1) }
+// etcdValue is long, so that stores keep it apart from its version, and upgraded keyspaces compress it.
+func etcdValue(key string) string {
+	return strings.Repeat(key, max(mvcc.ValueInline, etcdrow.LongValue)/len(key)+1)
+}
 
 // createEtcdKeys creates one key after another until stop is called, and counts those that were
 // acknowledged.

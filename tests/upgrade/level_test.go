@@ -27,7 +27,7 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 
 	p.promote(current(t)) // its number raises the level
 	for _, store := range others {
-		wait.Until(t, "the store has the next level", func() bool { return hasFormat(identity(t, dir, store.Name, "STORE"), pairFormat) })
+		wait.Until(t, "the store has the next level", func() bool { return hasFormat(identity(t, dir, store.Name, "STORE"), currentFormat) })
 	}
 	p.requireServes("first")
 
@@ -51,7 +51,7 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	run(t, c, late, current(t))
 	require.NoError(t, late.WaitReady(within(t, time.Minute)))
 	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
-	awaitFormat(t, c, dir, pairFormat)
+	awaitFormat(t, c, dir, currentFormat)
 	p.requireServes("first")
 }
 

@@ -1,11 +1,9 @@
 package upgrade_test
 
 import (
-	"crypto/sha256"
+	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,31 +11,35 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// pairFormat is the format of a cluster whose promotion has a number.
-const pairFormat = 10
+// currentFormat is the format of a cluster whose promotion has a number, or whose etcd keyspaces compress.
+const currentFormat = 10
 
 // A standbyPair is a source of this checkout, and a standby that begins at release 0.6.0.
 type standbyPair struct {
 	t                   *testing.T
 	source, standby     *process.Cluster
 	dir                 string // of the standby
-	url                 string
+	sourceDir, url      string
 	backupJob, follower *process.Process
 }
 
-func startStandbyPair(t *testing.T) *standbyPair {
+func startStandbyPair(t *testing.T) *standbyPair { return startPairFrom(t, current(t)) }
+
+func startPairFrom(t *testing.T, source string) *standbyPair {
 	p := &standbyPair{t: t, url: t.TempDir()}
-	p.source, _, _ = start(t, current(t), 1)
+	p.source, _, p.sourceDir = start(t, source, 1)
 	p.standby, _, p.dir = start(t, released(t), 3)
 
 	p.write("first")
-	p.backupJob = p.startJob(p.source, current(t), "backup", "follow", p.url, "--interval=500ms")
+	p.backupJob = p.startJob(p.source, source, "backup", "follow", p.url, "--interval=500ms")
 	p.startFollower(released(t))
 	awaitFormat(t, p.standby, p.dir, releasedFormat)
 	return p
@@ -148,25 +150,47 @@ func TestAStandbyCanGoBackUntilItsPromotion(t *testing.T) {
 
 	p.promote(current(t))
 	p.requireServes("first")
-	awaitFormat(t, p.standby, p.dir, pairFormat)
+	awaitFormat(t, p.standby, p.dir, currentFormat)
 
 	require.NoError(t, p.standby.Stop(30*time.Second))
-	requireRefusedDirectories(t, p.standby, released(t), fmt.Sprintf("format %d is newer than %d", pairFormat, releasedFormat))
+	requireRefusedDirectories(t, p.standby, released(t), fmt.Sprintf("format %d is newer than %d", currentFormat, releasedFormat))
 }
 
-// The finding appears after a minute, during which the test is idle.
-func TestAnOlderFollowerStopsBeforeALaterFormat(t *testing.T) {
+// The source is upgraded first, against the manual's order. The finding appears after a minute, during
+// which the test is idle.
+func TestAnOlderFollowerStopsBeforeCompressedRows(t *testing.T) {
 	t.Parallel()
-	p := startStandbyPair(t)
-	p.write("second")
-	p.catchUp()
-	require.NoError(t, p.backupJob.Stop(time.Minute))
-	appendLayerOfNextFormat(t, p.url)
+	p, ctx := startPairFrom(t, released(t)), within(t, 8*time.Minute)
+	require.NoError(t, p.source.CreateEtcdKeyspace(ctx, "etcd"))
+	etcd := serveEtcd(ctx, t, p.source)
+	put := func(n int64) {
+		wait.NoError(t, "the source takes a put", func() error {
+			_, err := etcd.Put(ctx, etcdKey(n), etcdValue(etcdKey(n)))
+			return err
+		})
+	}
+	put(0)
 
+	// The old job would not mark compressed rows, so it holds them back.
+	for _, role := range p.source.Roles() {
+		replace(t, p.source, role, current(t))
+	}
+	put(1)
+	for range 5 {
+		p.catchUp()
+	}
+	awaitFormat(t, p.source, p.sourceDir, releasedFormat)
+
+	require.NoError(t, p.backupJob.Stop(time.Minute))
+	p.backupJob = p.startJob(p.source, current(t), "backup", "follow", p.url, "--interval=500ms")
+	wait.Until(t, "the source compresses", func() bool {
+		put(2)
+		return compressedRows(ctx, t, p.source) > 0
+	})
 	wait.NoError(t, "a finding names the format", func() error {
-		all, text, err := p.standby.Admin().Findings(t.Context())
+		all, text, err := p.standby.Admin().Findings(ctx)
 		namesFormat := func(f admin.Finding) bool {
-			return f.Code == "standby-follower-blocked" && strings.Contains(f.Text, fmt.Sprint("has format ", nextLayerFormat))
+			return f.Code == "standby-follower-blocked" && strings.Contains(f.Text, "has format 5")
 		}
 		if err == nil && !slices.ContainsFunc(all.Findings, namesFormat) {
 			err = fmt.Errorf("the findings are %s", text)
@@ -175,21 +199,17 @@ func TestAnOlderFollowerStopsBeforeALaterFormat(t *testing.T) {
 	})
 
 	p.promote(released(t))
-	p.requireServes("first", "second")
+	p.requireServes("first")
+	require.Zero(t, compressedRows(ctx, t, p.standby))
+	requireEtcdRanges(ctx, t, serveEtcd(ctx, t, p.standby), 2)
 }
 
-// nextLayerFormat is the first format of a layer that release 0.6.0 cannot read.
-const nextLayerFormat = 5
-
-// appendLayerOfNextFormat adds a layer to the only chain at a URL. No release writes that format yet,
-// so only the first line is real.
-func appendLayerOfNextFormat(t *testing.T, url string) {
-	layers, err := filepath.Glob(filepath.Join(url, "*", "layer-*"))
+// serveEtcd starts a gateway of the cluster's first release for the keyspace etcd, and returns its client.
+func serveEtcd(ctx context.Context, t *testing.T, c *process.Cluster) *clientv3.Client {
+	g, err := c.StartEtcdGateway(ctx, "etcd")
 	require.NoError(t, err)
-	require.NotEmpty(t, layers)
-
-	const body = "{}\n"
-	name := filepath.Join(filepath.Dir(layers[0]), fmt.Sprintf("layer-%08d", len(layers)+1))
-	text := fmt.Appendf(nil, "flotilla layer %d %x\n%s", nextLayerFormat, sha256.Sum256([]byte(body)), body)
-	require.NoError(t, os.WriteFile(name, text, 0o600))
+	etcd, err := clientv3.New(clientv3.Config{Endpoints: []string{g.Etcd}, Logger: zap.NewNop()})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = etcd.Close() }) // no call is in progress
+	return etcd
 }

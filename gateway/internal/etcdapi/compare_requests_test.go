@@ -9,6 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
 
 // generator creates requests on so few keys and leases that they often meet. Some are invalid.
@@ -44,7 +46,7 @@ func (g *generator) end(key []byte) []byte {
 }
 
 func (g *generator) value() []byte {
-	return bytes.Repeat([]byte{pick[byte](g, 0, 'x', 'y')}, g.IntN(3)+sometimes(g, 30, 400))
+	return bytes.Repeat([]byte{pick[byte](g, 0, 'x', 'y')}, g.IntN(3)+sometimes(g, 30, 400)+sometimes(g, 8, etcdrow.LongValue))
 }
 
 func (g *generator) lease() int64 { return pick[int64](g, 1, 2, 3, -5, math.MaxInt64) }

@@ -24,6 +24,9 @@ var metrics = []metric{
 		prometheus.GaugeValue, func(s etcdstore.Stats) float64 { return float64(s.TailBytes) }),
 	newMetric("commits_total", "Batches of writes that the sequencer has added to the journal.",
 		prometheus.CounterValue, func(s etcdstore.Stats) float64 { return float64(s.Commits) }),
+	newMetric("busy_seconds_total", "Time in which the sequencer has evaluated and proposed writes. It does so for one "+
+		"batch at a time, so a keyspace is at its limit when the rate nears 1.",
+		prometheus.CounterValue, func(s etcdstore.Stats) float64 { return s.Busy.Seconds() }),
 	newMetric("conflicts_total", "Batches that were repeated because a command or a gateway of 0.6.0 had written first.",
 		prometheus.CounterValue, func(s etcdstore.Stats) float64 { return float64(s.Conflicts) }),
 	newMetric("rounds_total", "Reads of the keyspace's journal by the sequencer.",

@@ -69,11 +69,14 @@ func (in *Inspector) Gateways() *admin.Gateways {
 }
 
 // HasOlderGateway reports whether a gateway may run, or return, that cannot read a version of etcd's rows.
-// A gateway counts until it has reported that version to this leader, has stopped in order, or is forgotten.
+// One that has not reported to this leader counts until it has stopped in order, or is forgotten.
 func (in *Inspector) HasOlderGateway(version uint64) bool {
 	reported := in.reportedGateways()
 	return slices.ContainsFunc(in.o.Inventory.Gateways(), func(g finding.Gateway) bool {
-		return g.State != admin.GatewayStopped && (reported[g.Name] == nil || reported[g.Name].EtcdFormat < version)
+		if report := reported[g.Name]; report != nil {
+			return report.EtcdFormat < version
+		}
+		return g.State != admin.GatewayStopped
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,7 +18,9 @@ import (
 	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/testkit/cutfold"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func TestLeasesReturnWithTheirKeys(t *testing.T) {
@@ -205,4 +208,34 @@ func TestCompactionAfterThePreviewChangesNothing(t *testing.T) {
 	}})
 	require.ErrorContains(t, err, "the revisions since the preview are compacted")
 	require.Equal(t, "later", must(r.read())["a"])
+}
+
+// The locks of the fold must not bring the replaced values back.
+func TestUndoAfterAnInterruptedFoldOfCompressedValues(t *testing.T) {
+	r := start(t, true)
+	long := func(text string) string { return strings.Repeat(text, etcdrow.LongValue) }
+	r.servers.SplitTxn(append(must(r.KV.Keyspace(r.ctx)).TxnPrefix, cutfold.Bound...))
+	r.set(long("plain"), "a", "z")
+	r.store.Close()
+	r.mark()
+
+	var cut cutfold.Cut
+	kv := client.New(client.Scheduler(r.Scheduler), client.Options{Keyspace: "app", Protocol: client.TwoPhases, DialOptions: cut.DialOptions()})
+	r.store = etcdstore.Open(etcdstore.Options{Client: kv, MayCompress: func() bool { return true }})
+	r.set(long("mistake"), "a", "n", "z")
+	wait.Until(t, "the fold is interrupted", cut.Happened)
+	kv.Close()
+	r.store.Close()
+	mistaken := must(r.Now(r.ctx))
+
+	r.store = etcdstore.Open(etcdstore.Options{Client: r.KV})
+	defer r.store.Close()
+	must(r.undo(attempt{}))
+	require.Equal(t, map[string]string{"a": long("plain"), "z": long("plain")}, must(r.read()))
+	r.requireIntact()
+
+	r.markAt(mistaken)
+	must(r.undo(attempt{}))
+	require.Equal(t, map[string]string{"a": long("mistake"), "n": long("mistake"), "z": long("mistake")}, must(r.read()))
+	r.requireIntact()
 }

@@ -12,7 +12,8 @@ import (
 )
 
 // expiryAllowance is how long the events of an expired lease may remain, before they count as a backlog.
-const expiryAllowance = 5 * time.Second
+// A new leader may give a lease its full time again.
+const expiryAllowance = eventLife
 
 // eventLeases has the leases of Kubernetes's events, the newest last.
 type eventLeases struct {
