@@ -1,7 +1,7 @@
 // Package etcdstore keeps etcd's data model in one keyspace: keys with revisions, their events, and
 // leases. Its rows are ordinary transactional keys. Each gateway opens a [Store] on the keyspace, and so
 // does the store that leads its journal. FORMAT.md describes the rows, and ADRs 0055, 0063, 0066, 0082,
-// 0084, 0085 and 0096 give the reasons.
+// 0084, 0085, 0096 and 0098 give the reasons.
 //
 // # The journal
 //
@@ -21,6 +21,11 @@
 //     evaluator, and makes their changes the next entry (writer.go). Writes fetch their rows before they
 //     queue (prefetch.go), and a busy writer pauses for further ones (gather.go).
 //   - The sequencer pushes its entries.
+//
+// # Long values
+//
+// A long value is compressed before its write queues, and stays so in entries, rows and caches
+// (compression.go, key_rows.go).
 //
 // # Long ranges
 //

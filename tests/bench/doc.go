@@ -27,7 +27,7 @@
 // With 0.6.0, the gateway that the load would choose is the sequencer.
 //
 // Each host is one process, whose whole CPU the reports show as the stores'. -separate-roles gives
-// each role its own process and column. The benchmark of sizes always has that layout.
+// each role its own process and column.
 //
 // etcd has its defaults, with the settings that its manual advises: TLS with client certificates, a
 // separate port for HTTP, so that gRPC bypasses net/http, and a quota of 8 GiB. It has no users and no
@@ -158,9 +158,11 @@
 //   - one-update and updates have 1 and 256 callers, which send conditional updates as Kubernetes does.
 //     The 1,024 objects have 5 KiB, and resemble JSON.
 //   - page reads 1,000 keys from a random one, and counts all that follow. Its figures are per key.
-//   - kubernetes sends 350 requests a second, at random times: 100 conditional updates of 2 to 8 KiB,
-//     100 of 500 bytes, 50 puts with a lease, and 100 gets. Each endpoint has 67 watches, two of which
-//     get the updates. Times count from the sending of a request. A missing event is an error.
+//   - serial-small and serial-large have 64 such callers, with objects of 900 and 10,000 bytes. They
+//     report what an update costs the goroutines of which a sequencer has only one. The time comes from
+//     flotilla_sequencer_busy_seconds_total, and the CPU from a profile of the sequencer's host.
+//   - kubernetes is the load of the subcommand etcd-nodes for 1,000 nodes, with only one stored pod for
+//     each, and without a restart or a compaction.
 //   - locks has 64 sessions, each of which locks and unlocks its own mutex.
 //   - open-watches opens 1,000 watches at each endpoint, one after the other, without any writes.
 //   - resume-watches opens 1,000 watches of one client from a past revision, beside 200 puts a
@@ -205,6 +207,22 @@
 // under a watch. Only the gateway compacts. The command fails if the peak of disk space or anonymous
 // memory in the last third of the run is more than a fifth above that of the second third.
 //
+// # The largest Kubernetes
+//
+// The subcommand etcd-nodes replays the requests of a Kubernetes cluster. The package internal/kubeload
+// describes them, and says which of their figures are assumptions. Our side is the production cluster with
+// all its defaults and its backup job. etcd has TLS and a quota of 32 GiB. Each trial starts a new
+// cluster, which runs alone. After a tenth of the trial, one API server restarts and lists everything.
+// After three quarters, all history but that of the last seconds is compacted.
+//
+// A side serves a cluster if the p99 of its writes and of their events is below 100 ms, and it has no
+// backlog at the end: the watches have all events within two seconds, no event has outlived its lease by
+// a minute, and our backup is at most 30 seconds old. A trial ends early when too many requests were
+// slow. A wrong value is an error, and a trial that succeeds ends with a comparison of all keys.
+//
+// Each side begins at -nodes, and goes up or down by -step until it has both served a cluster and
+// failed. So the result is exact to that step, and rests on one trial of each size.
+//
 // # Large amounts of data
 //
 // The subcommand etcd-large runs the production cluster with all its defaults and its backup job,
@@ -212,7 +230,7 @@
 // Each state has its own clusters. -states selects among them, and -scale shrinks them:
 //
 //   - objects has 400,000 objects of 2 to 8 KiB, which are 2 GiB and compress to about a third.
-//   - limited has the same objects. Each host's scheduler, store and gateway share a cgroup of 1 GiB,
+//   - limited has the same objects. Each host's server has a cgroup of 1 GiB,
 //     including the page cache, and each member of etcd has such a cgroup. The backup job is outside.
 //     The servers derive their limits from the cgroup. A killed server is restarted after a second.
 //     The cgroups are created below that of this process. Without the permission, the state is left
@@ -238,8 +256,9 @@
 //     revision, as Kubernetes does. In the state native it reads and writes in a transaction.
 //   - restart is the time from the start of all servers after kill -9 until a write succeeds.
 //   - backup, replace, restore and import belong to the states objects and beyond, and run without
-//     the backup job. replace loses a host beside 100 updates a second, and ends when the cluster
-//     would survive another loss. restore and import each fill a new cluster, after the source has
+//     the backup job. replace loses a host beside 100 updates a second and the load of a Kubernetes
+//     with 1,000 nodes, and ends when the cluster would survive another loss.
+//     restore and import each fill a new cluster, after the source has
 //     been deleted. The snapshot comes from etcd if that runs, and otherwise from a gateway. The
 //     last three tasks end with a comparison of every key and value with its last acknowledged write.
 //   - apiserver is the time from the start of kube-apiserver until it is ready and serves the pods
