@@ -76,6 +76,7 @@ func TestABackupOfFormat5IsRestored(t *testing.T) {
 		s.create(dir, CreateOptions{Keyspace: "written"})
 	}
 	s.mustRestore(dir, RestoreOptions{Keyspace: "kube"})
+	require.True(t, s.catalog().CompressedEtcd, "the cluster must not go back to a release that cannot serve its rows")
 	s.openEtcd("kube").requireKey("k", longValue("golden"), 2)
 }
 

@@ -215,6 +215,9 @@ func (r *restoration) run(ctx context.Context, j *bulk.Journal[restoreRecord]) (
 	if err := r.acquireClaim(ctx); err != nil {
 		return Restored{}, err
 	}
+	if err := r.awaitCompression(ctx); err != nil {
+		return Restored{}, err
+	}
 	if err := r.vacateEtcd(ctx); err != nil {
 		return Restored{}, err
 	}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/bulk"
@@ -111,6 +113,26 @@ func (r *restoration) isUnusedEtcd(ctx context.Context, a area.Area) bool {
 // neither loaded nor compared. A backup has one if it was made during a restore.
 func (s *section) isPlaceholder(row bulk.Row) bool {
 	return s.etcd && etcdstore.IsPlaceholder(row.Key[len(s.from):], row.Value)
+}
+
+// awaitCompression keeps compressed rows out of a cluster that may still have, or return to, a release
+// that cannot read them. The scheduler allows such rows soon after the first etcd keyspace is created.
+func (r *restoration) awaitCompression(ctx context.Context) error {
+	const patience, interval = 10 * time.Second, 100 * time.Millisecond
+	if !r.backup.CompressedEtcd || len(r.etcdAreas()) == 0 {
+		return nil
+	}
+
+	for range patience / interval {
+		if c, err := r.cluster.ReadCatalog(ctx); err != nil || c.CompressedEtcd {
+			return err
+		}
+		if err := env.Real().Sleep(ctx, interval); err != nil {
+			return err
+		}
+	}
+	return problem.NotMet("this release on every server and backup job, a backup by each job, an enabled keyspace, and the same command again",
+		"the backup has compressed values of etcd's API, which this cluster does not allow yet")
 }
 
 // vacateEtcd completes step 1. A continued restore needs it too, because a keyspace may have been

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/pb/sequencerpb"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func long(text string) string { return strings.Repeat(text, etcdrow.LongValue) }
@@ -168,4 +169,16 @@ func TestAnEntryHasLittleMoreOfAPreviousValueThanItsDifference(t *testing.T) {
 	copy(value[len(value)/2:], rand.Text())
 	c.previous = row(value)
 	require.Less(t, len(e.encode()), alone+alone/5)
+}
+
+func TestARebuildDropsARowWhoseBlockIsInvalid(t *testing.T) {
+	r := start(t)
+	s := r.compressing()
+	s.put("k", long("v"))
+	s.foldAll()
+
+	invalid := client.Pair{Key: keyRow([]byte("invalid")), Value: append(r.rows(etcdrow.Key)[0].Value, long("x")...)}
+	r.putRows([]client.Pair{invalid})
+	require.Equal(t, [][]byte{invalid.Key}, r.rebuild(RebuildOptions{}).DroppedRows)
+	require.Equal(t, long("v"), string(r.manual().get("k").Value))
 }

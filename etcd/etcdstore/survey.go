@@ -166,6 +166,9 @@ func (s *survey) accept(leases *leaseSurvey, row, value []byte) bool {
 		return leases.accept(row, value)
 	case etcdrow.Key:
 		kv, err := parseKey(row, value)
+		if err == nil && len(value) > keyHeadBytes { // of a change in the journal, only the head is at hand
+			_, err = kv.plain()
+		}
 		if err != nil || len(kv.Key) == 0 || len(kv.Key) > MaxKey {
 			return false
 		}

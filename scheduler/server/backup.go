@@ -43,7 +43,7 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 				"upgrade the program, and create a new full backup")
 	}
 
-	if err := t.noteBackupJob(extpb.GetClusterConfigRequest(req).Level()); err != nil {
+	if err := t.noteBackupJob(extpb.GetClusterConfigRequest(req).Level(), report.Partial); err != nil {
 		return nil, err
 	}
 

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -12,10 +13,12 @@ import (
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-// runningBackupJob is the age of the last backup up to which its job is assumed to run still.
-const runningBackupJob = 10 * time.Minute
+// runningBackupJob is the age of the last backup up to which its job is assumed to run still. It
+// covers a job that runs every night.
+const runningBackupJob = 25 * time.Hour
 
 // allowCompression lets the etcd keyspaces compress their values, as soon as every server and the backup
 // job can read those. A cluster without such a keyspace keeps its feature level, and so can be downgraded.
@@ -47,17 +50,31 @@ func servesEtcd(c *keyspace.Catalog) bool {
 
 func (s *Server) hasOlderReader(t *term) bool {
 	now := s.clusterEnv().Now()
-	last := t.backups.Show(now).Whole
-	olderJob := last != nil && now.Sub(last.Time) < runningBackupJob && !t.currentBackupJob.Load()
-	return olderJob || t.inspector.HasOlderGateway(etcdrow.CompressedVersion) ||
+	return t.backupJobs.hasOlder(t.backups.Show(now), now) || t.inspector.HasOlderGateway(etcdrow.CompressedVersion) ||
 		len(t.cluster.HoldingBack(feature.CompressedEtcd.Level())) > 0
+}
+
+// backupJobs tells whether this release has sent the last report of a term, for whole and for partial backups.
+type backupJobs struct{ whole, partial atomic.Bool }
+
+func (j *backupJobs) note(partial, current bool) {
+	if partial {
+		j.partial.Store(current)
+	} else {
+		j.whole.Store(current)
+	}
+}
+
+func (j *backupJobs) hasOlder(last health.Backups, now time.Time) bool {
+	runs := func(b *health.Backup) bool { return b != nil && now.Sub(b.Time) < runningBackupJob }
+	return runs(last.Whole) && !j.whole.Load() || runs(last.Partial) && !j.partial.Load()
 }
 
 // noteBackupJob takes the level of a program that reports a backup. An older one does not mark compressed
 // values, so a standby or a restore of its own release would take them for rows that it can serve.
-func (t *term) noteBackupJob(level uint64) error {
+func (t *term) noteBackupJob(level uint64, partial bool) error {
 	current := feature.CompressedEtcd.In(level)
-	t.currentBackupJob.Store(current)
+	t.backupJobs.note(partial, current)
 	if x, err := t.catalog.Index(); err == nil && x.CompressedEtcd && !current {
 		return status.Error(codes.InvalidArgument, "this program is too old for the cluster's compressed etcd keyspaces: "+
 			"upgrade the program, and create a new full backup")

@@ -62,7 +62,7 @@ type term struct {
 	kept        *keptReplicas
 	reportsDue  time.Time // until then, splits wait for the first heartbeats of the stores
 
-	currentBackupJob atomic.Bool // the last report of a backup in this term has come from this release
+	backupJobs backupJobs
 
 	earlyMove atomic.Pointer[time.Time] // of the last event of recordEarlyMove
 }

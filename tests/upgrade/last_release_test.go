@@ -3,6 +3,7 @@ package upgrade_test
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -139,6 +140,12 @@ func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 	roll(current(t), []*process.Role{last})
 	awaitFormat(t, c, dir, currentFormat)
 	wait.Until(t, "new values are compressed", func() bool { return compressedRows(ctx, t, c) > 0 })
+
+	// That release would take the compressed rows for damage, and delete them.
+	rebuild := append([]string{"keyspace", "restart-history", "etcd", "--yes"}, c.Flags()...)
+	out, err := exec.CommandContext(ctx, released(t), rebuild...).CombinedOutput()
+	require.Error(t, err, "%s", out)
+	require.Contains(t, string(out), "cannot read its compressed values")
 	requireEtcdRanges(ctx, t, etcd, created.Load())
 
 	stop()

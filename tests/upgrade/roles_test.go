@@ -107,13 +107,14 @@ func identity(t *testing.T, dir, role, file string) string {
 	return string(text)
 }
 
-// identities returns the identity files of all roles.
+// identities returns the identity files of all roles but the gateways, which have none.
 func identities(t *testing.T, c *process.Cluster, dir string) []string {
 	t.Helper()
 	var all []string
 	for _, role := range c.Roles() {
-		command := role.Args[0] // names the file
-		all = append(all, identity(t, dir, role.Name, strings.ToUpper(command)))
+		if command := role.Args[0]; command != "gateway" { // the command names the file
+			all = append(all, identity(t, dir, role.Name, strings.ToUpper(command)))
+		}
 	}
 	return all
 }

@@ -1632,6 +1632,21 @@ func (f *ContextFields) HasKeepOverdue() bool { return has(f, fieldContextKeepOv
 // AddKeepOverdue appends a value of the field.
 func (f *ContextFields) AddKeepOverdue(v bool) { addBool(f, fieldContextKeepOverdue, v) }
 
+const fieldContextReadsCompressedEtcd = 52300
+
+// ReadsCompressedEtcd returns the field "optional bool Context.reads_compressed_etcd = 52300".
+func (f *ContextFields) ReadsCompressedEtcd() bool {
+	return getBool(f, fieldContextReadsCompressedEtcd)
+}
+
+// HasReadsCompressedEtcd reports whether the field is present.
+func (f *ContextFields) HasReadsCompressedEtcd() bool { return has(f, fieldContextReadsCompressedEtcd) }
+
+// AddReadsCompressedEtcd appends a value of the field.
+func (f *ContextFields) AddReadsCompressedEtcd(v bool) {
+	addBool(f, fieldContextReadsCompressedEtcd, v)
+}
+
 // MutationFields are the encoded fields of the schema's message Mutation.
 type MutationFields []byte
 

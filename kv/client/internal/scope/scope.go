@@ -203,4 +203,7 @@ func (s *Scope) Mark(c *kvrpcpb.Context) {
 	if s.all {
 		extpb.Context(c).AddAllKeyspaces(true)
 	}
+	if k := s.found.Load(); s.all || k != nil && k.Etcd() {
+		extpb.Context(c).AddReadsCompressedEtcd(true)
+	}
 }
