@@ -4,17 +4,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/stretchr/testify/assert"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
 
 func TestPodsCompressLikeRealOnes(t *testing.T) {
 	var plain, compressed int
 	for id := range uint32(100) {
 		pod := pods.value(stamp{id, 1, time.Now()})
-		plain, compressed = plain+len(pod), compressed+len(s2.Encode(nil, pod))
+		plain, compressed = plain+len(pod), compressed+len(etcdrow.AppendCompressed(nil, pod))
 	}
 	assert.InDelta(t, 0.35, float64(compressed)/float64(plain), 0.015)
 }
