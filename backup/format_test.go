@@ -88,8 +88,8 @@ func TestTheBytesOfAManifestAreFixed(t *testing.T) {
 		_, err := decodeManifest(id, flipped)
 		require.ErrorContains(t, err, id+"/manifest", "bit %d", i)
 	}
-	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 5 "), 1))
-	require.ErrorContains(t, err, "has format 5, and this release reads up to 4")
+	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 6 "), 1))
+	require.ErrorContains(t, err, "has format 6, and this release reads up to 5")
 	_, err = decodeManifest(strings.Replace(id, "2", "1", 1), text)
 	require.ErrorContains(t, err, "belongs to the backup "+id)
 

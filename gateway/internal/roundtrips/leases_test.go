@@ -243,6 +243,7 @@ func TestRenewalWaitsOnASlowLink(t *testing.T) {
 		require.NoError(t, err)
 
 		large := &pb.PutRequest{Key: []byte("k"), Value: make([]byte, narrowBytes*(delay/roundTrip))}
+		_, _ = rand.NewChaCha8([32]byte{}).Read(large.Value) // zeros would travel compressed
 		go func() { _, _ = remote.running.Load().Put(t.Context(), large) }()
 		pass(time.Second)
 
