@@ -125,7 +125,7 @@ func readEtcdRows(ctx context.Context, tx *client.Tx, rows map[string]row) error
 		if err != nil {
 			return err
 		}
-		n, value, err := faults.DecodeValue(e.Value, 4)
+		n, value, err := faults.DecodeKey(e.Value)
 		if err != nil {
 			return err
 		}

@@ -24,10 +24,12 @@ type Change struct {
 	Row, Value, Previous []byte
 }
 
-// DecodeEntry decodes the joined parts of an entry. It rejects one of a keyspace that lacks the newest
-// format, because the tests would then miss what that format adds.
+// Compressed is the newest version of a value.
+const Compressed = 4
+
+// DecodeEntry decodes the joined parts of an entry. The first entries of a new cluster may have the version 3.
 func DecodeEntry(entry []byte) (lastRevision int64, changes []Change, _ error) {
-	header, compressed, err := decodeVersion(3, entry, 4)
+	header, compressed, err := decodeVersion(entry, 4, 3, Compressed)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -49,13 +51,22 @@ func DecodeEntry(entry []byte) (lastRevision int64, changes []Change, _ error) {
 
 // DecodeValue splits a row's value into count numbers and the rest.
 func DecodeValue(value []byte, count int) (numbers []int64, payload []byte, _ error) {
-	return decodeVersion(1, value, count)
+	return decodeVersion(value, count, 1)
 }
 
-func decodeVersion(version byte, value []byte, count int) (numbers []int64, payload []byte, _ error) {
+// DecodeKey splits the value of a key's row into its four numbers and the user's value.
+func DecodeKey(value []byte) (numbers []int64, plain []byte, err error) {
+	numbers, plain, err = decodeVersion(value, 4, 1, Compressed)
+	if err == nil && value[0] == Compressed {
+		plain, err = s2.Decode(nil, plain)
+	}
+	return numbers, plain, err
+}
+
+func decodeVersion(value []byte, count int, versions ...byte) (numbers []int64, payload []byte, _ error) {
 	rest := bytes.NewBuffer(value)
-	if got := rest.Next(1); !bytes.Equal(got, []byte{version}) {
-		return nil, nil, fmt.Errorf("a value has the version %v, and not %d", got, version)
+	if got := rest.Next(1); len(got) == 0 || !bytes.Contains(versions, got) {
+		return nil, nil, fmt.Errorf("a value has the version %v, and not one of %v", got, versions)
 	}
 
 	for range count {

@@ -42,6 +42,7 @@ func readJournal(t *testing.T, rows *client.Client, start client.Position) (requ
 
 	revision, entries, trimmed := int64(1), 0, 0
 	leases := make(leasesOfKeys)
+	var version byte // of the last entry
 	for event, err := range rows.Watch(ctx, journal) {
 		require.NoError(t, err)
 		require.NotEqual(t, client.EventReset, event.Kind, "the feed lacks a part of the journal")
@@ -54,28 +55,29 @@ func readJournal(t *testing.T, rows *client.Client, start client.Position) (requ
 			entries++
 
 			var changes []faults.Change
-			revision, changes = decodeEntry(t, event.Value)
+			version, revision, changes = decodeEntry(t, event.Value)
 			requests = append(requests, requestsOf(t, changes, leases)...)
 		}
 	}
 
 	require.Positive(t, entries, "the journal has no rows with the expected prefix")
+	require.EqualValues(t, faults.Compressed, version, "the test would miss what the newest format adds")
 	t.Logf("%d revisions in %d entries, of which %d were trimmed", revision, entries, trimmed)
 	return requests
 }
 
-func decodeEntry(t *testing.T, row []byte) (lastRevision int64, changes []faults.Change) {
+func decodeEntry(t *testing.T, row []byte) (version byte, lastRevision int64, changes []faults.Change) {
 	parts, entry, err := faults.DecodeValue(row, 1)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, parts[0], "the entries of this traffic fit into one row")
 
 	lastRevision, changes, err = faults.DecodeEntry(entry)
 	require.NoError(t, err)
-	return lastRevision, changes
+	return entry[0], lastRevision, changes
 }
 
 func decodeKey(t *testing.T, value []byte) (payload string, lease int64) {
-	numbers, rest, err := faults.DecodeValue(value, 4)
+	numbers, rest, err := faults.DecodeKey(value)
 	require.NoError(t, err)
 	return string(rest), numbers[3]
 }
