@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// WatchRequest adds ranges to a stream. The first six fields count only in the first request,
+// WatchRequest adds ranges to a stream. The first seven fields count only in the first request,
 // which must have a range.
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -39,6 +39,9 @@ type WatchRequest struct {
 	// A mark of this stream that the client has taken from a clock, or 0. Any other mark from a time at
 	// which the whole cluster was down gets a reset, because the disks may have gone back to a copy.
 	ClockTime uint64 `protobuf:"varint,9,opt,name=clock_time,json=clockTime,proto3" json:"clock_time,omitempty"`
+	// The client knows the compressed rows of etcd keyspaces. Without this field, a stream that includes
+	// such a keyspace ends with PERMISSION_DENIED once the cluster allows those rows.
+	ReadsCompressedEtcd bool `protobuf:"varint,10,opt,name=reads_compressed_etcd,json=readsCompressedEtcd,proto3" json:"reads_compressed_etcd,omitempty"`
 	// The ranges must not overlap each other, or a range of this stream that has not ended.
 	Ranges []*Range `protobuf:"bytes,5,rep,name=ranges,proto3" json:"ranges,omitempty"`
 	// A timestamp that the client waits for. For a second, the store then advances the marks of
@@ -121,6 +124,13 @@ func (x *WatchRequest) GetClockTime() uint64 {
 		return x.ClockTime
 	}
 	return 0
+}
+
+func (x *WatchRequest) GetReadsCompressedEtcd() bool {
+	if x != nil {
+		return x.ReadsCompressedEtcd
+	}
+	return false
 }
 
 func (x *WatchRequest) GetRanges() []*Range {
@@ -555,7 +565,7 @@ var File_proto_feedpb_feed_proto protoreflect.FileDescriptor
 
 const file_proto_feedpb_feed_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\x97\x02\n" +
+	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\xcb\x02\n" +
 	"\fWatchRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x10\n" +
@@ -565,7 +575,9 @@ const file_proto_feedpb_feed_proto_rawDesc = "" +
 	"\vkeyspace_id\x18\b \x01(\rR\n" +
 	"keyspaceId\x12\x1d\n" +
 	"\n" +
-	"clock_time\x18\t \x01(\x04R\tclockTime\x12,\n" +
+	"clock_time\x18\t \x01(\x04R\tclockTime\x122\n" +
+	"\x15reads_compressed_etcd\x18\n" +
+	" \x01(\bR\x13readsCompressedEtcd\x12,\n" +
 	"\x06ranges\x18\x05 \x03(\v2\x14.flotilla.feed.RangeR\x06ranges\x12\x16\n" +
 	"\x06needed\x18\x06 \x01(\x04R\x06needed\x12\x14\n" +
 	"\x05until\x18\a \x01(\x04R\x05until\"a\n" +

@@ -43,9 +43,7 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 				"upgrade the program, and create a new full backup")
 	}
 
-	if err := t.noteBackupJob(extpb.GetClusterConfigRequest(req).Level(), report.Partial); err != nil {
-		return nil, err
-	}
+	t.backupJobs.note(report.Partial, feature.CompressedEtcd.In(extpb.GetClusterConfigRequest(req).Level()))
 
 	var details extpb.BackupDetails
 	_ = json.Unmarshal(extpb.GetClusterConfigRequest(req).BackupDetails(), &details) // the list rejects invalid ones

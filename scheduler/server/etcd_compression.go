@@ -6,9 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/feature"
@@ -17,7 +14,7 @@ import (
 )
 
 // runningBackupJob is the age of the last backup up to which its job is assumed to run still. It
-// covers a job that runs every night.
+// covers a job that runs every night. Stores reject an older job that the scheduler does not know of.
 const runningBackupJob = 25 * time.Hour
 
 // allowCompression lets the etcd keyspaces compress their values, as soon as every server and the backup
@@ -68,16 +65,4 @@ func (j *backupJobs) note(partial, current bool) {
 func (j *backupJobs) hasOlder(last health.Backups, now time.Time) bool {
 	runs := func(b *health.Backup) bool { return b != nil && now.Sub(b.Time) < runningBackupJob }
 	return runs(last.Whole) && !j.whole.Load() || runs(last.Partial) && !j.partial.Load()
-}
-
-// noteBackupJob takes the level of a program that reports a backup. An older one does not mark compressed
-// values, so a standby or a restore of its own release would take them for rows that it can serve.
-func (t *term) noteBackupJob(level uint64, partial bool) error {
-	current := feature.CompressedEtcd.In(level)
-	t.backupJobs.note(partial, current)
-	if x, err := t.catalog.Index(); err == nil && x.CompressedEtcd && !current {
-		return status.Error(codes.InvalidArgument, "this program is too old for the cluster's compressed etcd keyspaces: "+
-			"upgrade the program, and create a new full backup")
-	}
-	return nil
 }

@@ -41,3 +41,13 @@ func TestAReleasedClusterIsBackedUpAndRestored(t *testing.T) {
 		})
 	}
 }
+
+func TestCompressedRowsAreNotRestoredIntoAReleasedCluster(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c, _, _ := start(t, released(t), 1)
+
+	o := backup.RestoreOptions{Options: backup.Options{StateDir: t.TempDir()}, Keyspace: "kube"}
+	_, err := backup.Restore(within(t, time.Minute), backup.Cluster{Endpoints: c.Endpoints()}, "../../backup/testdata/format5", o)
+	require.ErrorContains(t, err, "which this cluster does not allow yet")
+}

@@ -137,15 +137,32 @@ func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 	roll(current(t), c.Stores)
 	require.Zero(t, compressedRows(ctx, t, c))
 
+	// The newer of these two backups hides the older job from the scheduler.
+	flotilla := func(binary string, command ...string) (string, error) {
+		out, err := exec.CommandContext(ctx, binary, append(command, c.Flags()...)...).CombinedOutput()
+		return string(out), err
+	}
+	olderJob := []string{"backup", "create", t.TempDir(), "--incremental"}
+	out, err := flotilla(released(t), olderJob...)
+	require.NoError(t, err, out)
+	out, err = flotilla(current(t), "backup", "create", t.TempDir())
+	require.NoError(t, err, out)
+
 	roll(current(t), []*process.Role{last})
 	awaitFormat(t, c, dir, currentFormat)
 	wait.Until(t, "new values are compressed", func() bool { return compressedRows(ctx, t, c) > 0 })
 
-	// That release would take the compressed rows for damage, and delete them.
-	rebuild := append([]string{"keyspace", "restart-history", "etcd", "--yes"}, c.Flags()...)
-	out, err := exec.CommandContext(ctx, released(t), rebuild...).CombinedOutput()
-	require.Error(t, err, "%s", out)
-	require.Contains(t, string(out), "cannot read its compressed values")
+	// That release would take the compressed rows for damage. Its rebuild would delete them, and so would
+	// its restore of a backup that it has made.
+	for _, command := range [][]string{
+		{"keyspace", "restart-history", "etcd", "--yes"},
+		olderJob,
+		{"backup", "create", t.TempDir(), "--keyspace", "etcd"},
+	} {
+		out, err := flotilla(released(t), command...)
+		require.Error(t, err, out)
+		require.Contains(t, out, "cannot read its compressed values")
+	}
 	requireEtcdRanges(ctx, t, etcd, created.Load())
 
 	stop()

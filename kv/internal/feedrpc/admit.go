@@ -25,7 +25,7 @@ func (s *stream) admitFirst(ctx context.Context, req *feedpb.WatchRequest) error
 		return statusErrorf(codes.InvalidArgument, "the first request has no range: add one, with empty bounds for all keys")
 	}
 
-	r := gate.Request{Mode: keyspace.Txn, V2: req.ApiV2, All: req.AllKeyspaces, Keyspace: req.KeyspaceId}
+	r := gate.Request{Mode: keyspace.Txn, V2: req.ApiV2, All: req.AllKeyspaces, Keyspace: req.KeyspaceId, ReadsCompressedEtcd: req.ReadsCompressedEtcd}
 	if req.Raw {
 		r.Mode = keyspace.Raw
 	}

@@ -41,15 +41,15 @@ func checkEtcd(who keyspace.Caller, r Request, p keyspace.Place) error {
 	return nil
 }
 
-var errOlderEtcdWriter = keyspace.Denied.Errorf("the keyspace is for etcd's API, and this program cannot read its compressed values: " +
+var errOlderEtcdProgram = keyspace.Denied.Errorf("the keyspace is for etcd's API, and this program cannot read its compressed values: " +
 	"use an etcd client, or the flotilla program of the cluster's release")
 
-// checkEtcdWriter rejects a write by a program that would take compressed rows for damage. A rebuild
-// or a restore of 0.6.0 deletes such rows.
-func checkEtcdWriter(x *keyspace.Index, r Request, p keyspace.Place) error {
-	writes := r.Mode == keyspace.Txn && (r.Op == Put || r.Op == Change)
-	if writes && x.CompressedEtcd && !r.readsCompressedEtcd && p.Keyspace != nil && p.Keyspace.Etcd() {
-		return errOlderEtcdWriter
+// checkEtcdProgram rejects a program that would take compressed rows for damage. A rebuild or a restore
+// of 0.6.0 deletes such rows, and its backups lack the mark at which a restore of 0.6.0 stops.
+func checkEtcdProgram(x *keyspace.Index, r Request, p keyspace.Place) error {
+	usesRows := r.Mode == keyspace.Txn && (r.Op == Read || r.Op == Put || r.Op == Change)
+	if usesRows && x.CompressedEtcd && !r.ReadsCompressedEtcd && p.Keyspace != nil && p.Keyspace.Etcd() {
+		return errOlderEtcdProgram
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ type Request struct {
 	// Keyspace is the id of the keyspace that the request is meant for, or 0.
 	Keyspace uint32
 
-	readsCompressedEtcd bool // it has that field of package extpb
+	ReadsCompressedEtcd bool // it has that field of package extpb
 	loadsEtcd           bool // it is known to belong to an import or a restore; see etcd.go
 
 	// Primary and Secondaries are the keys that its locks name. They may be in other regions.
@@ -56,7 +56,7 @@ func NewRequest(c *kvrpcpb.Context, op Op, mode keyspace.Mode) Request {
 	return Request{
 		Op: op, Mode: mode, V2: c.GetApiVersion() == kvrpcpb.APIVersion_V2,
 		All: extpb.Context(c).AllKeyspaces(), Keyspace: extpb.Context(c).Keyspace(),
-		readsCompressedEtcd: extpb.Context(c).ReadsCompressedEtcd(),
+		ReadsCompressedEtcd: extpb.Context(c).ReadsCompressedEtcd(),
 	}
 }
 

@@ -79,7 +79,7 @@ func decideIn(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Plac
 		return err
 	}
 	if unrestricted(x, who, r) {
-		return cmp.Or(checkKind(r, p), checkEtcdWriter(x, r, p))
+		return cmp.Or(checkKind(r, p), checkEtcdProgram(x, r, p))
 	}
 	err := cmp.Or(checkKeyspace(x, who, r, p), checkKind(r, p))
 	switch {
@@ -91,7 +91,7 @@ func decideIn(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Plac
 	case err != nil:
 		return err
 	}
-	return cmp.Or(checkEtcd(who, r, p), checkEtcdWriter(x, r, p), checkTransaction(x, who, r, p))
+	return cmp.Or(checkEtcd(who, r, p), checkEtcdProgram(x, r, p), checkTransaction(x, who, r, p))
 }
 
 // checkVersion keeps the keys of API V1 and V2 apart, and the two modes of V2.

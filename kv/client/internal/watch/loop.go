@@ -119,7 +119,7 @@ func (l *loop) streamTo(store uint64) *stream {
 	l.streams = append(l.streams, s)
 	s.write(0, func(r *feedpb.WatchRequest) {
 		r.ClusterId, r.Raw, r.ApiV2, r.AllKeyspaces = l.clusterID, l.Raw, l.V2, l.AllKeyspaces
-		r.KeyspaceId = l.KeyspaceID
+		r.KeyspaceId, r.ReadsCompressedEtcd = l.KeyspaceID, true
 		r.ClockTime = l.clockTime()
 	})
 	return s
