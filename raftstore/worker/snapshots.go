@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"runtime"
 	"sync"
 	"time"
 
@@ -80,12 +81,16 @@ const (
 	queuedInstalls = 1 << 16
 )
 
-// The number of goroutines for each kind of work.
+// The most goroutines for each kind of work.
 const (
 	builders   = 4
 	senders    = 64 // the most that flotilla transfers limit allows
 	installers = 2
 )
+
+// withinCores limits the goroutines whose work takes a whole core. With more of them than cores, each
+// step of each request would wait for their time slices.
+func withinCores(most int) int { return max(1, min(most, runtime.GOMAXPROCS(0)/2)) }
 
 // NewSnapshots returns the idle snapshot workers of one store.
 func NewSnapshots(o SnapshotsOptions) *Snapshots {
@@ -98,13 +103,13 @@ func NewSnapshots(o SnapshotsOptions) *Snapshots {
 
 // Run starts the workers, which run until ctx ends. start must run its argument in a new goroutine.
 func (s *Snapshots) Run(ctx context.Context, start func(func())) {
-	for range builders {
+	for range withinCores(builders) {
 		start(func() { s.build.Run(ctx) })
 	}
 	for range senders {
 		start(func() { s.send.Run(ctx) })
 	}
-	for range installers {
+	for range withinCores(installers) {
 		start(func() { s.install.Run(ctx) })
 	}
 }
