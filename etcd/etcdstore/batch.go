@@ -7,10 +7,13 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// A batch takes no further write after either limit.
+// A batch takes no further write after batchBytes or batchTime.
+//
+// On a busy host, one wait for a core can exceed batchTime. Entries with a few writes each would then
+// let the queue grow without end. So the time grows with the wait of the writes, up to maxBatchTime.
 const (
-	batchBytes = 768 << 10
-	batchTime  = 50 * time.Millisecond
+	batchBytes              = 768 << 10
+	batchTime, maxBatchTime = 50 * time.Millisecond, 500 * time.Millisecond
 )
 
 // batch builds the next entry, and the state that follows it.
@@ -53,10 +56,11 @@ func (st *state) nextEntry(start client.Timestamp) *entry {
 
 // take evaluates the first writes, completes the entry, and returns their number.
 func (b *batch) take(writes []*write) (taken int) {
+	limit := min(max(batchTime, b.entry.arrived.Sub(firstQueued(writes))/2), maxBatchTime)
 	for _, w := range writes {
 		b.evaluate(w)
 		taken++
-		if b.entry.size >= batchBytes || time.Since(b.entry.arrived) >= batchTime {
+		if b.entry.size >= batchBytes || time.Since(b.entry.arrived) >= limit {
 			break
 		}
 	}

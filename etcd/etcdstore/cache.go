@@ -45,13 +45,16 @@ func (c *rowCache) get(base checkpoint, row []byte) (value []byte, found bool) {
 	return nil, false
 }
 
-// add records the value that a row has at a base. It ignores an earlier base, because the row may have
-// changed since.
-func (c *rowCache) add(base checkpoint, row, value []byte) {
+// add records the value that a row has from a state's base up to an index. It ignores the value if the
+// latest base is beyond that index, because the row may have changed since.
+//
+// A slow read often ends after the next base has arrived. If the cache ignored such reads, the writer
+// would repeat them one at a time for every write that has waited long, and never catch up.
+func (c *rowCache) add(unchangedUpTo int64, row, value []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if base.folded.index == c.latest {
+	if c.latest <= unchangedUpTo {
 		c.put(string(row), bytes.Clone(value)) // it may be a part of a much larger response
 	}
 }

@@ -1,6 +1,7 @@
 package etcdstore
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -33,6 +34,30 @@ func TestCachedKeyFollowsTheWritesOfAnotherStore(t *testing.T) {
 	require.Equal(t, "third", string(reader.get("k").GetValue()))
 }
 
+func TestReadThatOutlastsItsBaseFillsTheCacheUnlessTheKeyHasChanged(t *testing.T) {
+	r := start(t)
+	reader, writer := r.manual(), r.manual()
+	reader.SetCacheBytes(1 << 20)
+	slowGet := func(key string, meanwhile func()) {
+		writer.put("other", "value")
+		began := reader.latest()
+		meanwhile()
+		writer.foldAll()
+		require.Empty(t, reader.rebase().entries)
+
+		require.NoError(t, reader.newEvaluation(t.Context()).run(began, nil, func(e *evaluation) error {
+			require.Nil(t, e.get(keyRow([]byte(key))))
+			return nil
+		}))
+	}
+
+	slowGet("unchanged", func() {})
+	slowGet("changed", func() { writer.put("changed", "new") })
+	reader.link.failGets.Store(true)
+	require.Nil(t, reader.get("unchanged"))
+	require.Equal(t, "new", string(reader.get("changed").GetValue()))
+}
+
 // A request keeps its state while it runs, so the cache is also read and filled at earlier bases.
 func TestCacheAgreesWithEveryBase(t *testing.T) {
 	const rows = 40
@@ -50,7 +75,11 @@ func TestCacheAgreesWithEveryBase(t *testing.T) {
 			require.Equal(t, bases[base][row[0]], value, "step %d", step)
 			hits++
 		} else {
-			c.add(at(base), row, bases[base][row[0]])
+			value, upTo := bases[base][row[0]], base
+			for upTo+1 < len(bases) && bytes.Equal(bases[upTo+1][row[0]], value) && random.IntN(4) > 0 {
+				upTo++
+			}
+			c.add(int64(upTo), row, value)
 		}
 
 		if random.IntN(4) == 0 {

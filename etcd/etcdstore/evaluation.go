@@ -78,6 +78,7 @@ type evaluation struct {
 	state         *state
 	batch         *batch // nil for a read
 	began         int64  // the revision before the request
+	committed     int64  // the index up to which the state's entries have committed
 	read, written int
 }
 
@@ -200,15 +201,16 @@ func (e *evaluation) run(st *state, b *batch, evaluate func(*evaluation) error) 
 	}()
 
 	// The entries before a batch may be in flight.
-	committed, known := st.index, st.index
+	known := st.index
+	e.committed = known
 	if b != nil {
-		committed, known = b.pending[0].from.index, b.entry.from.index
+		e.committed, known = b.pending[0].from.index, b.entry.from.index
 	}
 
 	// A row that has changed since it was fetched is in the tail, unless the base has moved further.
 	if f := &e.fetched; f.history != st.base.history.id || f.index < st.base.folded.index || f.index > known {
 		f.values, f.ranges, f.size = nil, nil, 0
-		f.history, f.index = st.base.history.id, committed
+		f.history, f.index = st.base.history.id, e.committed
 	}
 	return asStatus(evaluate(e))
 }
@@ -254,7 +256,7 @@ func (e *evaluation) fetch(rows [][]byte) {
 	}))
 
 	for i, row := range missing {
-		e.state.cache.add(e.state.base, row, values[i])
+		e.state.cache.add(e.committed, row, values[i]) // the tail has no change of the row
 		e.keep(row, values[i])
 	}
 }

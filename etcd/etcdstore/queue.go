@@ -75,6 +75,11 @@ type write struct {
 	done chan struct{}
 }
 
+// firstQueued returns since when the oldest of some writes has waited. REQUIRES: there is a write.
+func firstQueued(writes []*write) time.Time {
+	return slices.MinFunc(writes, func(a, b *write) int { return a.queued.Compare(b.queued) }).queued
+}
+
 // finishWrites responds to writes: with err, or if that is nil with the results of their evaluations.
 func finishWrites(writes []*write, err error) {
 	for _, w := range writes {

@@ -371,3 +371,22 @@ func TestTurnEndsWhenItsWriteIsCanceled(t *testing.T) {
 	must(loop.step(t.Context()))
 	require.Empty(t, r.rows(etcdrow.Turn))
 }
+
+func TestWritesThatHaveWaitedLongShareAnEntryAlthoughTheWriterIsHeldUp(t *testing.T) {
+	s := start(t).manual()
+	for waited, want := range map[time.Duration]int{0: 1, time.Minute: 3} {
+		b := newBatch(s.latest(), 1, s.latest().version)
+
+		var writes []*write
+		for range 3 {
+			writes = append(writes, &write{
+				evaluation: s.newEvaluation(t.Context()), queued: b.entry.arrived.Add(-waited),
+				evaluate: func(*evaluation) error {
+					b.entry.arrived = time.Now().Add(-batchTime)
+					return nil
+				},
+			})
+		}
+		require.Equal(t, want, b.take(writes), "after %v", waited)
+	}
+}

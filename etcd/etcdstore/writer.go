@@ -2,7 +2,6 @@ package etcdstore
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -96,8 +95,7 @@ func (w *writer) step(ctx context.Context) (held bool, _ error) {
 	if len(writes) == 0 {
 		return false, nil
 	}
-	oldest := slices.MinFunc(writes, func(a, b *write) int { return a.queued.Compare(b.queued) })
-	w.expiry.noteWait(time.Since(oldest.queued))
+	w.expiry.noteWait(time.Since(firstQueued(writes)))
 
 	if a != nil {
 		writes, err = w.append(ctx, st, a, writes)

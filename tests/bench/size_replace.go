@@ -49,7 +49,10 @@ func (c *sizeCluster) replaceHost(ctx context.Context) (values, error) {
 		return err
 	})
 	replayed, stopped := k.Stop()
-	if err := errors.Join(err, stopped); err != nil {
+	if stopped != nil {
+		err = errors.Join(err, fmt.Errorf("the load of Kubernetes: %w", stopped))
+	}
+	if err != nil {
 		return nil, err
 	}
 

@@ -15,7 +15,7 @@ var Etcd = []Mutant{
 	{"stale-cache", "a cached value outlives a change that the base contains", "etcd/etcdstore/state.go",
 		"\tst.cache.advance(base, folded)\n", ""},
 	{"late-cache-fill", "a slow read puts an outdated value into the cache", "etcd/etcdstore/cache.go",
-		"base.folded.index == c.latest", "base.folded.index <= c.latest"},
+		"c.latest <= unchangedUpTo", "c.latest <= unchangedUpTo+1"},
 	{"cache-ahead", "a slow read gets a value from after its revision", "etcd/etcdstore/cache.go",
 		" && r.since <= base.folded.index", ""},
 	{"half-a-write", "a failed write leaves its first changes", "etcd/etcdstore/batch.go",
