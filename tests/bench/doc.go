@@ -257,7 +257,7 @@
 //   - restart is the time from the start of all servers after kill -9 until a write succeeds.
 //   - backup, replace, restore and import belong to the states objects and beyond, and run without
 //     the backup job. replace loses a host beside 100 updates a second and the load of a Kubernetes
-//     with 1,000 nodes, and ends when the cluster would survive another loss.
+//     of the size -nodes, and ends when the cluster would survive another loss.
 //     restore and import each fill a new cluster, after the source has
 //     been deleted. The snapshot comes from etcd if that runs, and otherwise from a gateway. The
 //     last three tasks end with a comparison of every key and value with its last acknowledged write.

@@ -26,6 +26,7 @@ type sizePlan struct {
 	tasks  []string
 	scale  float64
 	memory quantity.Size // of a host in the state limited
+	nodes  int           // of the Kubernetes cluster beside a replacement
 
 	pairs, longPairs int
 	duration, rest   time.Duration
@@ -90,6 +91,7 @@ func readSizePlan(args []string) (p sizePlan, err error) {
 	tasks := flags.String("tasks", strings.Join(sizeTaskNames(), ","), "the tasks to measure; every state begins with load")
 	flags.Float64Var(&p.scale, "scale", 1, "multiplies the number of keys of each state")
 	flags.TextVar(&p.memory, "memory", quantity.Size(1<<30), "`size` of a host's memory in the state limited")
+	flags.IntVar(&p.nodes, "nodes", 1000, "of the Kubernetes cluster whose load runs beside the task replace")
 	flags.IntVar(&p.pairs, "pairs", 3, "runs of each side for a short task")
 	flags.IntVar(&p.longPairs, "long-pairs", 1, "runs of each side for the tasks list and restart")
 	flags.DurationVar(&p.duration, "duration", 15*time.Second, "length of a run of gets or updates, and of a profile")
@@ -99,8 +101,8 @@ func readSizePlan(args []string) (p sizePlan, err error) {
 	flags.StringVar(&p.profiles, "profiles", "", "`directory` for the profiles of each task")
 	_ = flags.Parse(args) // it exits
 
-	if p.pairs < 1 || p.longPairs < 1 || p.duration <= 0 || flags.NArg() > 0 {
-		return p, errors.New("want at least one pair, a duration, and no arguments")
+	if p.nodes < leastNodes || p.pairs < 1 || p.longPairs < 1 || p.duration <= 0 || flags.NArg() > 0 {
+		return p, fmt.Errorf("want at least %d nodes, one pair, a duration, and no arguments", leastNodes)
 	}
 	if !(p.scale >= leastScale && p.scale <= 1) {
 		return p, fmt.Errorf("-scale %g: want %g to 1", p.scale, leastScale)

@@ -50,7 +50,7 @@ func (r *sizeRun) runCopies(ctx context.Context) (err error) {
 		r.once(source, "backup", func() (values, error) { return r.backUp(ctx, source, backup) })
 	}
 	if r.wants("replace") {
-		r.once(source, "replace", func() (values, error) { return source.replaceHost(ctx) })
+		r.once(source, "replace", func() (values, error) { return source.replaceHost(ctx, r.nodes) })
 	}
 
 	if backup.contents != nil {

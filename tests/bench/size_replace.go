@@ -16,17 +16,14 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// replacementNodes is the size of the Kubernetes cluster whose load runs beside a replacement.
-const replacementNodes = 1000
-
 // replaceHost loses the third host beside updates and the load of Kubernetes, and replaces it as the
 // manual says. The time counts from the loss until the cluster would survive another.
-func (c *sizeCluster) replaceHost(ctx context.Context) (values, error) {
+func (c *sizeCluster) replaceHost(ctx context.Context, nodes int) (values, error) {
 	const lost = 2
 	old := c.production.Hosts[lost]
 	next := old + "0"
 
-	k, err := c.startKubernetes(ctx)
+	k, err := c.startKubernetes(ctx, nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -72,9 +69,9 @@ func (c *sizeCluster) replaceHost(ctx context.Context) (values, error) {
 }
 
 // startKubernetes starts a load whose API servers use all endpoints, and repeat their failed requests.
-func (c *sizeCluster) startKubernetes(ctx context.Context) (*kubeload.Cluster, error) {
+func (c *sizeCluster) startKubernetes(ctx context.Context, nodes int) (*kubeload.Cluster, error) {
 	k, err := kubeload.New(kubeload.Options{
-		Nodes: replacementNodes, Pods: replacementNodes * kubeload.PodsPerNode, Patience: recoveryLimit,
+		Nodes: nodes, Pods: nodes * kubeload.PodsPerNode, Patience: recoveryLimit,
 		Dial: func(int) (*clientv3.Client, error) {
 			dialed, err := c.dialEtcd(c.endpoints...)
 			return dialed.Client, err
