@@ -7,13 +7,16 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// A batch takes no further write after batchBytes or batchTime.
-//
-// On a busy host, one wait for a core can exceed batchTime. Entries with a few writes each would then
-// let the queue grow without end. So the time grows with the wait of the writes, up to maxBatchTime.
 const (
-	batchBytes              = 768 << 10
-	batchTime, maxBatchTime = 50 * time.Millisecond, 500 * time.Millisecond
+	// A batch takes no further write after either limit.
+	batchBytes = 768 << 10
+	batchTime  = 50 * time.Millisecond
+
+	// On a busy host, every entry takes long, and a single wait for a core can exceed batchTime. With fixed
+	// limits, the queue would then grow without end. So the limits rise by their size for each growthWait
+	// that the writes have waited. The largest batch still fits maxAppendedBytes.
+	growthWait                  = 200 * time.Millisecond
+	maxBatchBytes, maxBatchTime = 3 << 20, 500 * time.Millisecond
 )
 
 // batch builds the next entry, and the state that follows it.
@@ -24,6 +27,8 @@ type batch struct {
 
 	// replaced has an element for each change of the write in progress: what the tail had for its row.
 	replaced []*change
+
+	unseen []*write // the later writes that laterMisses has not looked at
 }
 
 func newBatch(last *state, start client.Timestamp, version byte) *batch {
@@ -56,18 +61,44 @@ func (st *state) nextEntry(start client.Timestamp) *entry {
 
 // take evaluates the first writes, completes the entry, and returns their number.
 func (b *batch) take(writes []*write) (taken int) {
-	limit := min(max(batchTime, b.entry.arrived.Sub(firstQueued(writes))/2), maxBatchTime)
+	growth := 1 + b.entry.arrived.Sub(firstQueued(writes))/growthWait
+	bytes, duration := min(batchBytes*int(growth), maxBatchBytes), min(batchTime*growth, maxBatchTime)
+
+	b.unseen = writes
 	for _, w := range writes {
-		b.evaluate(w)
 		taken++
-		if b.entry.size >= batchBytes || time.Since(b.entry.arrived) >= limit {
+		if later := writes[taken:]; len(later) < len(b.unseen) {
+			b.unseen = later
+		}
+		b.evaluate(w)
+		if b.entry.size >= bytes || time.Since(b.entry.arrived) >= duration {
 			break
 		}
 	}
+	b.unseen = nil
 
 	b.entry.to, b.entry.compacted = b.position, b.compacted
 	b.lastEntry, b.size = b.entry, b.size+b.entry.size
 	return taken
+}
+
+// laterMisses returns about a group of rows that the following writes may have to read from the base.
+// Writes that have waited long have lost their fetched rows, and one request for each would delay
+// the next writes until they have lost theirs too.
+func (b *batch) laterMisses() (rows [][]byte) {
+	for ; len(b.unseen) > 0 && len(rows) < fetchRows; b.unseen = b.unseen[1:] {
+		w := b.unseen[0]
+		if w.ctx.Err() != nil {
+			continue
+		}
+		for _, row := range w.named {
+			_, changed := b.changed(row)
+			if _, cached := b.cache.get(b.base, row); !changed && !cached {
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows
 }
 
 // evaluate runs one write. If that fails, it leaves no change.

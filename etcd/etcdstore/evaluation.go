@@ -64,6 +64,7 @@ type evaluation struct {
 	selections selections
 	blocks     blocks
 	compared   comparedKeys
+	named      [][]byte // the single rows of a write, if they are few
 
 	// fetched has the values that some rows had in a committed state.
 	fetched struct {
@@ -134,6 +135,7 @@ func serveWriteWith[R any](
 			return err
 		}
 		if len(named.single) <= firstFetchRows {
+			e.named = named.single
 			return s.submit(e, p, evaluate)
 		}
 
@@ -249,6 +251,11 @@ func (e *evaluation) fetch(rows [][]byte) {
 		return
 	}
 
+	own := len(missing)
+	if e.batch != nil {
+		missing = append(missing, e.batch.laterMisses()...)
+	}
+
 	var values [][]byte
 	check(e.readStore(missing[0], func() (err error) {
 		values, err = e.state.getBase(e.ctx, e.store.kv, missing)
@@ -257,7 +264,9 @@ func (e *evaluation) fetch(rows [][]byte) {
 
 	for i, row := range missing {
 		e.state.cache.add(e.committed, row, values[i]) // the tail has no change of the row
-		e.keep(row, values[i])
+		if i < own {
+			e.keep(row, values[i])
+		}
 	}
 }
 

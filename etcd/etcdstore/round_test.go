@@ -372,21 +372,47 @@ func TestTurnEndsWhenItsWriteIsCanceled(t *testing.T) {
 	require.Empty(t, r.rows(etcdrow.Turn))
 }
 
-func TestWritesThatHaveWaitedLongShareAnEntryAlthoughTheWriterIsHeldUp(t *testing.T) {
+func TestABatchGrowsWithTheWaitOfItsWrites(t *testing.T) {
 	s := start(t).manual()
-	for waited, want := range map[time.Duration]int{0: 1, time.Minute: 3} {
-		b := newBatch(s.latest(), 1, s.latest().version)
-
-		var writes []*write
-		for range 3 {
-			writes = append(writes, &write{
-				evaluation: s.newEvaluation(t.Context()), queued: b.entry.arrived.Add(-waited),
-				evaluate: func(*evaluation) error {
-					b.entry.arrived = time.Now().Add(-batchTime)
-					return nil
-				},
-			})
+	for name, fill := range map[string]func(*entry){
+		"time":  func(e *entry) { e.arrived = time.Now().Add(-batchTime) },
+		"bytes": func(e *entry) { e.arrived, e.size = time.Now(), e.size+batchBytes },
+	} {
+		for waited, want := range map[time.Duration]int{0: 1, time.Minute: 3} {
+			b := newBatch(s.latest(), 1, s.latest().version)
+			var writes []*write
+			for range 3 {
+				writes = append(writes, &write{
+					evaluation: s.newEvaluation(t.Context()), queued: b.entry.arrived.Add(-waited),
+					evaluate: func(*evaluation) error { fill(b.entry); return nil },
+				})
+			}
+			require.Equal(t, want, b.take(writes), "%s after %v", name, waited)
 		}
-		require.Equal(t, want, b.take(writes), "after %v", waited)
 	}
+}
+
+func TestWritesThatHaveLostTheirFetchedRowsShareOneRead(t *testing.T) {
+	r := start(t)
+	other := r.manual()
+	s, loop := r.stepped(client.Options{})
+	other.put("b", "old")
+	other.foldAll()
+	require.NoError(t, loop.rounds.round(t.Context()))
+
+	s.SetCacheBytes(0)
+	finish := enqueue(s, loop, create("a", "1"), create("b", "2"), create("c", "3"), create("c", "4"))
+	other.put("other", "v")
+	other.foldAll()
+	s.mustReload.Store(true)
+	s.SetCacheBytes(1 << 20)
+	require.NoError(t, loop.rounds.round(t.Context()))
+
+	s.link.failGets.Store(true) // only those of single rows
+	var created []bool
+	for _, result := range finish() {
+		require.NoError(t, result.err)
+		created = append(created, result.Succeeded)
+	}
+	require.Equal(t, []bool{true, false, true, false}, created)
 }
