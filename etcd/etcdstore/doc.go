@@ -19,7 +19,8 @@
 //   - A round takes the waiting reads, and only then reads the journal at a new timestamp (round.go).
 //   - The writer evaluates the waiting writes in order on a copy of the state, with etcd's own
 //     evaluator, and makes their changes the next entry (writer.go). Writes fetch their rows before they
-//     queue (prefetch.go), and a busy writer pauses for further ones (gather.go).
+//     queue (prefetch.go), and a busy writer pauses for further ones (gather.go). Its entries grow
+//     while it is behind (batch.go).
 //   - The sequencer pushes its entries.
 //
 // # Long values
