@@ -153,22 +153,28 @@ func TestLimitsCountPlainBytes(t *testing.T) {
 	require.Equal(t, first+1, next)
 }
 
+// The blocks of two similar values sometimes differ a lot, so the test adds up many entries.
 func TestAnEntryHasLittleMoreOfAPreviousValueThanItsDifference(t *testing.T) {
-	var value []byte
-	for range 200 {
-		value = append(value, `"name":{"uid":"`+rand.Text()+`"},`...)
-	}
 	row := func(value []byte) []byte {
 		return encodeKeyValue(&mvccpb.KeyValue{Value: value}, etcdrow.CompressedVersion)
 	}
-	c := &change{row: keyRow([]byte("k")), value: row(value), revision: 2}
-	require.True(t, etcdrow.IsCompressed(c.value))
-	e := &entry{changes: []*change{c}, version: etcdrow.CompressedVersion}
-	alone := len(e.encode())
 
-	copy(value[len(value)/2:], rand.Text())
-	c.previous = row(value)
-	require.Less(t, len(e.encode()), alone+alone/5)
+	alone, withPrevious := 0, 0
+	for range 200 {
+		var value []byte
+		for range 200 {
+			value = append(value, `"name":{"uid":"`+rand.Text()+`"},`...)
+		}
+		c := &change{row: keyRow([]byte("k")), value: row(value), revision: 2}
+		require.True(t, etcdrow.IsCompressed(c.value))
+		e := &entry{changes: []*change{c}, version: etcdrow.CompressedVersion}
+		alone += len(e.encode())
+
+		copy(value[len(value)/2:], rand.Text())
+		c.previous = row(value)
+		withPrevious += len(e.encode())
+	}
+	require.Less(t, withPrevious, alone+alone/5)
 }
 
 func TestARebuildDropsARowWhoseBlockIsInvalid(t *testing.T) {
