@@ -102,7 +102,7 @@ func readSizePlan(args []string) (p sizePlan, err error) {
 	_ = flags.Parse(args) // it exits
 
 	if p.nodes < leastNodes || p.pairs < 1 || p.longPairs < 1 || p.duration <= 0 || flags.NArg() > 0 {
-		return p, fmt.Errorf("want at least %d nodes, one pair, a duration, and no arguments", leastNodes)
+		return p, fmt.Errorf("want at least one pair, %d nodes, a duration, and no arguments", leastNodes)
 	}
 	if !(p.scale >= leastScale && p.scale <= 1) {
 		return p, fmt.Errorf("-scale %g: want %g to 1", p.scale, leastScale)

@@ -144,6 +144,7 @@ func TestSizePlanRejectsBadFlags(t *testing.T) {
 		"-tasks gets,no": `"no" is not among load`,
 		"-scale 2":       "want 0.005 to 1",
 		"-pairs 0":       "at least one pair",
+		"-nodes 0":       "nodes",
 	} {
 		_, err := readSizePlan(strings.Fields(flags))
 		assert.ErrorContains(t, err, complaint, flags)
